@@ -22,7 +22,7 @@ func init() {
 }
 
 // Ready returns a channel that is closed when the node first becomes ready to answer checks. The channel stays closed
-// if the node becomes unready again, as it does when it detects a peer that still runs Rescind's first release.
+// if the node becomes unready again, as it does when it detects a peer that still runs release 0.1.
 func (n *Node) Ready() <-chan struct{} { return n.engine().Ready() }
 
 // Failed returns a channel that is closed when the node can no longer store revocations, for example because its

@@ -27,7 +27,7 @@ type legacyHasher struct {
 // legacyIssuer makes confirm look for digests with the issuer bits of legacy records.
 var legacyIssuer = knownIssuer{self: uint128{lo: recordfmt.ToLegacy(rescind.Digest{}).Lo}}
 
-// SetLegacyKey gives the set the key under which the first release derived digests. Call it before
+// SetLegacyKey gives the set the key under which release 0.1 derived digests. Call it before
 // adding a record of that release. The set uses the key only while it holds such a record.
 func (s *Set) SetLegacyKey(key [32]byte) {
 	if h := s.legacy.hasher.Load(); h == nil || h.key != key {
@@ -45,11 +45,11 @@ func (s *Set) LegacyKey() (key [32]byte, needed bool) {
 	return h.key, true
 }
 
-// LegacyUntil returns the latest expiry of the records of the first release. It returns 0 if the
+// LegacyUntil returns the latest expiry of the records of release 0.1. It returns 0 if the
 // set has held none, or if Sweep has found all of them expired.
 func (s *Set) LegacyUntil() rescind.Millis { return rescind.Millis(s.legacy.until.Load()) }
 
-// LegacyDigest returns the digest that the first release derived for k, which must be valid. ok is
+// LegacyDigest returns the digest that release 0.1 derived for k, which must be valid. ok is
 // false before SetLegacyKey. The set stores that release's record of k under legacy.Convert(d).
 func (s *Set) LegacyDigest(k rescind.Key) (d rescind.Digest, ok bool) {
 	h := s.legacy.hasher.Load()

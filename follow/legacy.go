@@ -17,7 +17,7 @@ const legacyVersion = 4
 var ErrLegacy = errors.New("the cluster holds revocations of the first release, which need a second digest key; " +
 	"upgrade this follower or feed reader, or wait until they have expired")
 
-// LegacyKey carries the digest key of the first release: see filter.Set.SetLegacyKey.
+// LegacyKey carries the digest key of release 0.1: see filter.Set.SetLegacyKey.
 type LegacyKey struct{ Key [32]byte }
 
 func (*LegacyKey) kind() byte { return 19 }

@@ -38,7 +38,7 @@ type Reading struct {
 
 	MaxLifetime time.Duration // the members' maximum token lifetime; 0 if they have not stated it
 
-	// LegacyKey is the digest key of the first release, or nil if no record needs it. See ReadLegacy.
+	// LegacyKey is the digest key of release 0.1, or nil if no record needs it. See ReadLegacy.
 	LegacyKey *LegacyKey
 
 	feed       *Feed  // nil: the end has been read
@@ -107,7 +107,7 @@ func parseCursor(s string) (p cursor, err error) {
 // record under load. The caller must close the Reading.
 //
 // The error is ErrOtherCluster if the cursor came from a node of another cluster, and ErrLegacy while the node holds
-// revocations of the first release.
+// revocations of release 0.1.
 func (f *Feed) Read(ctx context.Context, after string) (*Reading, error) {
 	if f.legacyKey() != nil {
 		return nil, ErrLegacy

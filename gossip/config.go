@@ -36,11 +36,11 @@ type Config struct {
 	// the data directory is new.
 	Previous Position
 
-	// Former is the origin (node ID) that this data directory had before it was converted from the format of Rescind's
-	// first release. It is 0 if the directory was not converted.
+	// Former is the origin (node ID) that this data directory had before it was converted from the format of
+	// release 0.1. It is 0 if the directory was not converted.
 	Former Origin
 
-	// HoldsLegacy reports whether the node holds records that Rescind's first release stored. A nil function counts as
+	// HoldsLegacy reports whether the node holds records that release 0.1 stored. A nil function counts as
 	// false.
 	HoldsLegacy func() bool
 

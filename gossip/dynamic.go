@@ -265,9 +265,9 @@ func (d *dynamicMembership) observeHeartbeat(now time.Duration, p *peer, b recei
 }
 
 // formerOrigin returns the heartbeat entry that announces this node's former origin (node ID). It returns nil unless
-// the data directory was converted from Rescind's first release.
+// the data directory was converted from release 0.1.
 //
-// An origin is derived from a key, and the first release had no such keys, so a converted data directory gets a new
+// An origin is derived from a key, and release 0.1 had no such keys, so a converted data directory gets a new
 // origin. The peers still list the former origin as a member. They would wait Config.ForgetAfter for its heartbeats,
 // and their staleness would grow all that time. So each heartbeat asks them to remove the former origin, by naming it
 // in an Answer with epoch 0. This is safe with earlier releases, which ignore an Answer that is not about their own
@@ -279,13 +279,13 @@ func formerOrigin(cfg *Config) []Answer {
 	return []Answer{{Origin: cfg.Former}}
 }
 
-// retireFormer removes obsolete node IDs from the member list. A node that was upgraded from Rescind's first release
+// retireFormer removes obsolete node IDs from the member list. A node that was upgraded from release 0.1
 // has a new origin (node ID), but its former origin may still be listed. retireFormer removes the former origin that p
 // announces in b, and this node's own.
 //
 // It does nothing until p is admitted as a member. From then on, waiting for p's records also covers p's former origin,
 // because p's new stream builds on all records that were acknowledged under that origin. An origin that has signed a
-// heartbeat is never removed, because it cannot be from the first release.
+// heartbeat is never removed, because it cannot be from release 0.1.
 func (d *dynamicMembership) retireFormer(now time.Duration, p *peer, b *Heartbeat) {
 	if !p.admission.isAdmitted() {
 		return

@@ -191,7 +191,7 @@ func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 // version vector, is unavailable for a disputed peer. So without Answers, two nodes that dispute each other's epochs
 // would wait for each other forever. Disputes that do not fit in one heartbeat are answered later.
 //
-// If this node had a different origin under Rescind's first release, the result also names that origin, so that peers
+// If this node had a different origin under release 0.1, the result also names that origin, so that peers
 // stop waiting for it. See dynamicMembership.retireFormer.
 func (h *heartbeater) answers() []Answer {
 	answers := formerOrigin(&h.core.cfg)

@@ -121,7 +121,7 @@ func (e *election) bootstrapPeers(now time.Duration) (electors, intact []*peer) 
 	return electors, intact
 }
 
-// lacksLegacy reports whether this node holds legacy records (stored by Rescind's first release) that p cannot read.
+// lacksLegacy reports whether this node holds legacy records (stored by release 0.1) that p cannot read.
 // This node then does not bootstrap a cluster with p. The members that bootstrap a cluster become voters without
 // catching up first. So a majority of members like p would become ready without those records.
 func (e *election) lacksLegacy(p *peer) bool {

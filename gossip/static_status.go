@@ -100,7 +100,7 @@ func (s *staticMembership) bootstrapReason(now time.Duration) string {
 	}
 	for _, name := range s.state.pending.Names {
 		if p := s.roster.peerNamed(name); p != nil && p.alive(now) && s.election.lacksLegacy(p) {
-			return name + " cannot look up this node's revocations of the first release; upgrade that member"
+			return name + " cannot look up this node's revocations of release 0.1; upgrade that member"
 		}
 	}
 	missing := slices.Clone(s.state.pending.Names)

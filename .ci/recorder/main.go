@@ -179,7 +179,7 @@ func recordOutbox(dir string, receiver ssf.Receiver, subjects map[string]ssf.Ori
 	check(outbox.Close())
 }
 
-// setTime sets a field of a receipt. The first release has another type there than the later ones.
+// setTime sets a field of a receipt. Release 0.1 has another type there than the later ones.
 func setTime(field any, to time.Time) {
 	switch field := field.(type) {
 	case *rescind.Millis:

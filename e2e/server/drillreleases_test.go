@@ -14,7 +14,7 @@ import (
 	"rescind/cmd/node/e2e/internal/site"
 )
 
-var drillFirst = flag.String("drills.first", "", "the binary of the first release, for TestDrillRollingAttempt")
+var drillFirst = flag.String("drills.first", "", "the binary of release 0.1, for TestDrillRollingAttempt")
 
 var strictOneTime = []string{"--one-time.strict", "true", "--one-time.dangerously-assume-sync", "true"}
 
@@ -36,12 +36,12 @@ func (d *drill) raceOneTimeTokens() {
 	}
 }
 
-// TestDrillRollingAttempt starts two empty nodes beside a node of the first release, whose protocol they do not speak.
+// TestDrillRollingAttempt starts two empty nodes beside a node of release 0.1, whose protocol they do not speak.
 // They must never accept the token that it has revoked, and must become ready once it is upgraded.
 func TestDrillRollingAttempt(t *testing.T) {
 	needDrills(t)
 	if *drillFirst == "" {
-		t.Skip("needs the first release; run .ci/nightly upgrade")
+		t.Skip("needs release 0.1; run .ci/nightly upgrade")
 	}
 	named := append([]string{"--cluster.bootstrap", "true"}, namedMembers...)
 	for kind, settings := range map[string][]string{"named": named, "open": nil} {

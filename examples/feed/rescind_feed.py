@@ -36,7 +36,7 @@ from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
 SCOPES = {"jti": 1, "sid": 2, "sub": 3, "client_id": 4, "kid": 5, "iss": 6}
 RECORD = 32  # bytes
-LEGACY_ISSUER = 0x6C656733  # the issuer bits of every record of the first release
+LEGACY_ISSUER = 0x6C656733  # the issuer bits of every record of release 0.1
 
 NARROWED = 253_402_214_400_000  # in scope jti, this issued_before means that further names decide
 DECISION = 1 << 60  # in scope sub, an issued_before from here on holds a suspension or a reinstatement
@@ -57,7 +57,7 @@ class Digests:
     """The keyed function under which revocations are known: see docs/reference/digests.json."""
 
     def __init__(self, key: bytes, legacy: bool = False) -> None:
-        """legacy selects the digests of the first release, whose key comes in Rescind-Legacy-Key."""
+        """legacy selects the digests of release 0.1, whose key comes in Rescind-Legacy-Key."""
         self._legacy = legacy
         label = b"rescind filter: AES key, start, offset, tails"
         secret = expand(key[:16], label, 20 * 16)
@@ -417,7 +417,7 @@ class Feed:
         if len(key) != 96:
             raise ValueError(f"{key_file} does not hold what 'rescind keys follower' prints")
         self.digests = Digests(key[:32])
-        self._legacy: Digests | None = None  # while the nodes hold revocations of the first release
+        self._legacy: Digests | None = None  # while the nodes hold revocations of release 0.1
         self._legacy_until = 0  # the latest expiry of those, in milliseconds
         self._token = reader_token(key[32:64])
         self._nodes, self._wait = list(nodes), wait

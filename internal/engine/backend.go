@@ -122,7 +122,7 @@ type loopRules interface {
 	// judgeClock reports whether this node's clock differs too much from the others', and by how much.
 	judgeClock(core *gossip.Core, now time.Duration) (behind time.Duration, isOff bool)
 
-	// awaitsUpgradeOf reports whether a starting node must wait for a stopped node of the first release; see upgradeGate.
+	// awaitsUpgradeOf reports whether a starting node must wait for a stopped node of release 0.1; see upgradeGate.
 	awaitsUpgradeOf(name string, stoppedFor time.Duration, v *view) bool
 
 	// warnings returns the problems that this node has with its peers and its store.

@@ -56,7 +56,7 @@ func (d Drivers) forReplicas() Drivers {
 
 // StoreKeys is what a store needs to know of the cluster's keys.
 type StoreKeys struct {
-	// Check is the fingerprint by which a store recognises its cluster. LegacyCheck is the first release's fingerprint.
+	// Check is the fingerprint by which a store recognises its cluster. LegacyCheck is the fingerprint of release 0.1.
 	Check, LegacyCheck [16]byte
 
 	// Sealers has a cipher for each secret of Ring. A data directory is not encrypted, and gets neither.

@@ -71,8 +71,8 @@ func (f followerRequests) validateAndSubmit(ctx context.Context, w *follow.Write
 	return f.writer.submit(ctx, w.Record, submission{start: start, issuer: followersIssuer, ack: w.Ack})
 }
 
-// isValidDecision reports whether r is a suspension or a reinstatement that uses no digest in the first release's
-// format.
+// isValidDecision reports whether r is a suspension or a reinstatement that uses no digest in the format of
+// release 0.1.
 func isValidDecision(r rescind.Record) bool {
 	return recordfmt.IsDecision(r) && !recordfmt.IsLegacy(r) && !recordfmt.IsLegacy(recordfmt.DecisionOf(r).Revocation())
 }
@@ -87,9 +87,9 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 	switch {
 	case !r.Digest.Scope().Valid():
 		return &rescind.InvalidError{Field: "scope", Problem: "is unknown to this member; upgrade it"}
-	case recordfmt.IsLegacy(r): // Some nodes cannot read the first release's format and would be locked out.
+	case recordfmt.IsLegacy(r): // Some nodes cannot read the format of release 0.1 and would be locked out.
 		return &rescind.InvalidError{Field: "digest",
-			Problem: "has issuer bits that are reserved for the first release"}
+			Problem: "has issuer bits that are reserved for release 0.1"}
 	case r.ExpiresAt > latest:
 		return &rescind.InvalidError{Field: "expires_at", Problem: fmt.Sprintf(
 			"lies more than the members' maximum token lifetime of %v ahead; set the same one on members and followers",
@@ -176,7 +176,7 @@ func (f followerRequests) checkUsable(u *follow.Use) error {
 	return nodeErr
 }
 
-// legacyJTI returns the token's legacy jti digest, which is the digest as Rescind's first release computed it. A
+// legacyJTI returns the token's legacy jti digest, which is the digest as release 0.1 computed it. A
 // follower sends the legacy digest as the second digest with scope jti. legacyJTI returns zero if the list digests
 // contains no legacy digest.
 func legacyJTI(digests []rescind.Digest) rescind.Digest {

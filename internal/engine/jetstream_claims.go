@@ -95,8 +95,8 @@ func (s *strictClaims) claimCounter(ctx context.Context, counter rescind.Record)
 	return err
 }
 
-// claimDigests marks a one-time token as used in the JetStream buckets, under the token's digest. Rescind's first
-// release computed digests differently. While the buckets may hold entries from that release, claimDigests also marks
+// claimDigests marks a one-time token as used in the JetStream buckets, under the token's digest. Release 0.1
+// computed digests differently. While the buckets may hold entries from that release, claimDigests also marks
 // the token under the old digest.
 func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (hasWon bool, winner rescind.Use, err error) {
 	bounded, cancel := context.WithTimeout(ctx, ackTimeout)
@@ -106,7 +106,7 @@ func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (hasWon b
 		return false, rescind.Use{}, notConsumed(err)
 	}
 	if both && p.legacyDigest == (rescind.Digest{}) {
-		return false, rescind.Use{}, fmt.Errorf("%w: the buckets hold tokens that the first release consumed, and the "+
+		return false, rescind.Use{}, fmt.Errorf("%w: the buckets hold tokens that release 0.1 consumed, and the "+
 			"follower has not sent the digest of that release; try again, and upgrade the follower if this goes on",
 			rescind.ErrNotConsumed)
 	}
@@ -114,7 +114,7 @@ func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (hasWon b
 	if err != nil || !hasWon || !both {
 		return hasWon, winner, err
 	}
-	// Also claim the token under the digest that Rescind's first release used. It would be unsafe merely to look that
+	// Also claim the token under the digest that release 0.1 used. It would be unsafe merely to look that
 	// digest up, because a lagging JetStream replica may answer the lookup and miss an earlier use.
 	hasWon, winner, err = s.buckets.ClaimUse(ctx, p.legacyDigest, p.use, p.record.ExpiresAt)
 	if errors.Is(err, rescind.ErrNotConsumed) {
@@ -130,15 +130,15 @@ func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (hasWon b
 func notConsumed(err error) error { return fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err) }
 
 // legacyClaimsKey identifies a placeholder record that revokes no token. The record is in the legacy format, which is
-// the format of Rescind's first release.
+// the format of release 0.1.
 //
 // The placeholder makes a member send the legacy hash key to its followers, because a member sends that key only while
-// it holds a legacy record. Followers need the key while the JetStream buckets list one-time tokens that the first
-// release consumed. A follower must then send each token's legacy digest too, because the member cannot derive it from
+// it holds a legacy record. Followers need the key while the JetStream buckets list one-time tokens that release 0.1
+// consumed. A follower must then send each token's legacy digest too, because the member cannot derive it from
 // the current digest.
 var legacyClaimsKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: recordfmt.OneTimeStoreIssuer, ID: "legacy claims"}
 
-// hasLegacyClaims reports whether the JetStream buckets may list tokens that Rescind's first release consumed. It asks
+// hasLegacyClaims reports whether the JetStream buckets may list tokens that release 0.1 consumed. It asks
 // the buckets and not the local set, because the buckets can outlive the data directories. If the result is true and
 // the node has followers, hasLegacyClaims also stores a placeholder record; see legacyClaimsKey.
 func (s *strictClaims) hasLegacyClaims(ctx context.Context) (bool, error) {
@@ -258,7 +258,7 @@ func (o *oneTimeTokens) warnings() []Reason {
 
 // probeContinuously checks that the JetStream buckets work, from when ready is closed until ctx ends. The probes start
 // before any one-time token is presented, for two reasons. First, the initial read of existing buckets can take longer
-// than a request may wait. Second, if the buckets hold tokens from Rescind's first release, followers need that
+// than a request may wait. Second, if the buckets hold tokens from release 0.1, followers need that
 // release's hash key in advance, and a probe causes the key to be sent.
 func (s *strictClaims) probeContinuously(ctx context.Context, ready <-chan struct{}) {
 	select {

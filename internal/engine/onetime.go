@@ -65,7 +65,7 @@ type pendingUse struct {
 	use    rescind.Use
 	record rescind.Record // The record that marks the token as consumed.
 
-	// legacyDigest is the token's digest as Rescind's first release computed it. Only strict mode needs it. It is zero
+	// legacyDigest is the token's digest as release 0.1 computed it. Only strict mode needs it. It is zero
 	// if the request came from a follower that did not include this digest.
 	legacyDigest rescind.Digest
 

@@ -109,8 +109,8 @@ func (p *publisher) trackEchoes(now time.Duration, members []gossip.Member) time
 }
 
 // decideReady reports whether the node may be ready, and returns the reasons to show in Status. Normally the backend
-// decides. The exceptions are upgradeGate, which keeps the node unready while peers still run Rescind's first
-// release, and takeover. Only upgradeGate can make a ready node unready.
+// decides. The exceptions are upgradeGate, which keeps the node unready while peers still run release 0.1,
+// and takeover. Only upgradeGate can make a ready node unready.
 func (p *publisher) decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool) {
 	wasReady := p.life.hasBeenReady()
 	if reasons := p.upgrade.blockedBy(v, wasReady); reasons != nil {

@@ -205,7 +205,7 @@ func (s *recordSet) all(yield func(rescind.Record) bool) {
 const auditShards = 1
 
 // sweep removes some expired records from memory. It also checks the set against its checksums, and logs when records
-// from Rescind's first release appear or have all expired. Only one goroutine may call it.
+// from release 0.1 appear or have all expired. Only one goroutine may call it.
 func (s *recordSet) sweep() {
 	s.legacy.update(s.set, s.state.members(), s.log)
 	now, trusted := s.state.expiryTime()

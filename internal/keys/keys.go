@@ -26,7 +26,7 @@ func OfDigests(key []byte, cluster string) [32]byte {
 	return Derive(RingOf(key).Secrets[0], "digest 4 of "+cluster)
 }
 
-// OfLegacyDigests is OfDigests as the first release derived it: see package recordfmt.
+// OfLegacyDigests is OfDigests as release 0.1 derived it: see package recordfmt.
 func OfLegacyDigests(key []byte, cluster string) [32]byte {
 	return Derive(RingOf(key).Secrets[0], "digest 3 of "+cluster)
 }

@@ -26,13 +26,13 @@
 //
 // # Legacy records
 //
-// Legacy records are the records that the first release stored, under digests
+// Legacy records are the records that release 0.1 stored, under digests
 // that it derived with another key (label 3 instead of 4) and that have no issuer bits.
 //
 // A digest cannot be turned into the current digest of its identifier. So a node looks tokens up
 // under both digests for as long as it holds a legacy record.
 //
-// Code that reads data of the first release passes each record through [ToLegacy], which puts one
+// Code that reads data of release 0.1 passes each record through [ToLegacy], which puts one
 // reserved value into the issuer bits. From then on a legacy record identifies itself, in a data
 // directory, a message, a backup or the feed, and replicates and expires like any other record.
 // The reserved value keeps the withdrawal of an issuer from matching a legacy record by chance.

@@ -10,7 +10,7 @@ import (
 // these bits with a probability of 2^-32. Its records then only cause needless second look-ups.
 const LegacyIssuerBits = 0x6c656733
 
-// ToLegacy returns the digest under which nodes hold a record that the first release stored under
+// ToLegacy returns the digest under which nodes hold a record that release 0.1 stored under
 // d. Converting twice changes nothing.
 func ToLegacy(d rescind.Digest) rescind.Digest { return d.OfIssuer(LegacyIssuerBits) }
 

@@ -9,7 +9,7 @@ import (
 	"rescind/token"
 )
 
-// upgraded is a node whose revocations by jti were all stored by the first release.
+// upgraded is a node whose revocations by jti were all stored by release 0.1.
 type upgraded struct{ *node }
 
 func (u upgraded) Explain(t rescind.Token) []rescind.Finding {

@@ -27,7 +27,7 @@ type legacyNode interface {
 	WatchToken(rescind.Token, func()) func()
 }
 
-// firstReleaseBackup returns a backup in the first release's form, in which used has been consumed
+// firstReleaseBackup returns a backup in the form of release 0.1, in which used has been consumed
 // and the subject of revoked has been logged out.
 func firstReleaseBackup(t *testing.T, used, revoked rescind.Token) *bytes.Buffer {
 	key, set, file := keys.OfLegacyDigests(legacySecret, "c"), filter.New(filter.Options{}), new(bytes.Buffer)
@@ -74,7 +74,7 @@ func openLegacyFollower(t *testing.T, parent string) *follower.Node {
 	return n
 }
 
-// TestLegacyRecordsArriveWhileRunning restores a backup of the first release under a running member,
+// TestLegacyRecordsArriveWhileRunning restores a backup of release 0.1 under a running member,
 // relay and follower, and then restores the backups that the member and the follower write.
 func TestLegacyRecordsArriveWhileRunning(t *testing.T) {
 	t.Parallel()

@@ -7,7 +7,7 @@ import (
 )
 
 // legacyBit is set in the version byte of every message that carries a legacy record. A legacy record identifies tokens
-// by the digest format of Rescind's first release (see package recordfmt).
+// by the digest format of release 0.1 (see package recordfmt).
 //
 // Some releases look up tokens only in the current digest format. A node of such a release would store legacy records
 // and become ready, but would still accept the tokens that those records revoke. The bit prevents this, because that

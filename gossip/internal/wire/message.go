@@ -66,7 +66,7 @@ type Heartbeat struct {
 	Clock    rescind.Millis // the sender's wall clock at sending
 	Newest   byte           // the sender's newest protocol version; 0 means the version of this message
 
-	ReadsLegacy bool // The sender also enforces records in the digest format of Rescind's first release.
+	ReadsLegacy bool // The sender also enforces records in the digest format of release 0.1.
 
 	EnforcesSuspensions bool // The sender rejects the tokens of suspended subjects.
 	FeedsOutdated       bool // Some follower or feed reader that the sender serves ignores suspensions.
@@ -99,7 +99,7 @@ type Heartbeat struct {
 
 	// Answers confirms heartbeats from peers whose epoch is disputed. An epoch is disputed if other members report a
 	// higher epoch for the peer than the peer itself does. An entry with epoch 0 confirms nothing: it names the origin
-	// (node ID) that the sender had under Rescind's first release.
+	// (node ID) that the sender had under release 0.1.
 	Answers []Answer
 
 	Roll    *MemberConfig // the sender's member configuration; nil if there is no fixed member list

@@ -11,7 +11,7 @@
 //
 // Version 1 is a member's backup. Version 2 is a follower's, and differs only in its key and
 // cipher: anyone with the follower key can read or make one. Versions 3 and 4 are 1 and 2 with
-// legacy records (see package recordfmt). A file of the first release has version 1 and that
+// legacy records (see package recordfmt). A file of release 0.1 has version 1 and that
 // release's key check. The form of a frame is
 // length 4 | sealed, where what is sealed is
 //
@@ -167,7 +167,7 @@ func (b *Writer) frame(kind byte, content []byte) error {
 	return nil
 }
 
-// KeyChecks identify a cluster's digest key, and the one that the first release derived.
+// KeyChecks identify a cluster's digest key, and the one that release 0.1 derived.
 type KeyChecks struct{ Current, Legacy [16]byte }
 
 // Read hands the records of a backup to take, a frame at a time and each only after it has proved authentic. It returns

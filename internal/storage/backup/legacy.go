@@ -12,7 +12,7 @@ import (
 const legacyStep = 2
 
 // errLegacyArrived ends a backup whose header was written before the set got legacy records.
-var errLegacyArrived = errors.New("write the backup: records of the first release arrived meanwhile; back up again")
+var errLegacyArrived = errors.New("write the backup: records of release 0.1 arrived meanwhile; back up again")
 
 // Options describes a backup that is about to be written.
 type Options struct {
@@ -28,7 +28,7 @@ func (b *Writer) checkLegacy(set Set) error {
 	return nil
 }
 
-// converting wraps take so that it first converts the records of the first release to legacy records.
+// converting wraps take so that it first converts the records of release 0.1 to legacy records.
 func converting(take func([]rescind.Record) error) func([]rescind.Record) error {
 	return func(records []rescind.Record) error {
 		recordfmt.AllToLegacy(records)

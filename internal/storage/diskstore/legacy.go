@@ -13,7 +13,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// This file converts a data directory of the first release, and keeps a directory in
+// This file converts a data directory of release 0.1, and keeps a directory in
 // legacyFormat for as long as it holds legacy records (see package recordfmt).
 
 // convertAtOnce is how many records one batch of a conversion rewrites.
@@ -25,7 +25,7 @@ type storedMeta struct {
 	meta
 }
 
-// convert rewrites the records of the first release as legacy records, and returns the updated meta.
+// convert rewrites the records of release 0.1 as legacy records, and returns the updated meta.
 // The caller must replace its key check and store it. A crash at any point is safe. The first write raises
 // the format, so no earlier release opens a half-converted directory. The old key check stays until
 // the caller replaces it, so the next start converts again, which changes no record twice.
@@ -55,9 +55,9 @@ func (s *Store) convert(m meta) (meta, error) {
 		err = s.rewrite(records)
 	}
 	if err != nil {
-		return m, fmt.Errorf("convert the revocations of the first release: %w", err)
+		return m, fmt.Errorf("convert the revocations of release 0.1: %w", err)
 	}
-	s.log.Info("converted a data directory of the first release", "records", count)
+	s.log.Info("converted a data directory of release 0.1", "records", count)
 	m.legacyUntil = until
 	return m, nil
 }

@@ -31,7 +31,7 @@ type Options struct {
 	// stored fingerprint. The zero value has no special meaning.
 	KeyCheck [16]byte
 
-	// LegacyKeyCheck is the fingerprint that the first release stored for the same cluster. Open
+	// LegacyKeyCheck is the fingerprint that release 0.1 stored for the same cluster. Open
 	// converts a directory that has it. Zero means that there is none.
 	LegacyKeyCheck [16]byte
 

@@ -51,7 +51,7 @@ func wantRefusal(t *testing.T, s *Store, reason string) {
 	}
 }
 
-// Unversioned buckets need the legacy digest only if a claim in them may be of the first release. Otherwise the
+// Unversioned buckets need the legacy digest only if a claim in them may be of release 0.1. Otherwise the
 // upgrade from a later release would shut out the nodes that still run that release.
 func TestUnversionedBuckets(t *testing.T) {
 	t.Parallel()

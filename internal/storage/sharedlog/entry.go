@@ -13,12 +13,12 @@ import (
 //
 //	version 1 | origin 8 | epoch 8 | own 8 | number 8 | records 32 each
 //
-// with all numbers big-endian. Only the first release wrote a number of 0, so the
+// with all numbers big-endian. Only release 0.1 wrote a number of 0, so the
 // records of such an entry are read as legacy records (see takeLegacy).
 type entry struct {
 	origin uint64
 	at     durable.Position // the stream has all of origin's records up to this position; unknown if Seq is 0
-	number uint64           // the message's number among origin's record messages; 0 in the first release
+	number uint64           // the message's number among origin's record messages; 0 in release 0.1
 	// records holds the revocations. Each is encoded with rescind.Record.Append.
 	records []rescind.Record
 }

@@ -15,9 +15,9 @@ import (
 )
 
 // A stream that holds legacy records (see package recordfmt) has format 2, and any other has format 1.
-// The first release's messages stay as they are: takeLegacy converts their records.
+// The messages of release 0.1 stay as they are: takeLegacy converts their records.
 //
-// Earlier releases read no format number. The first release refuses format 2 because of the key
+// Earlier releases read no format number. Release 0.1 refuses format 2 because of the key
 // check. The second release refuses a stream with two subjects and prints them, so format 2 has an
 // extra, unused subject whose name states the reason.
 const (
@@ -44,13 +44,13 @@ func (l *Log) checkFormat(c jetstream.StreamConfig) (subjects []string, err erro
 	return subjects, nil
 }
 
-// ofFirstRelease reports whether c has the key check of the first release.
+// ofFirstRelease reports whether c has the key check of release 0.1.
 func (l *Log) ofFirstRelease(c jetstream.StreamConfig) bool {
 	check := l.cfg.LegacyKeyCheck
 	return check != [16]byte{} && c.Metadata[keyCheckName] == hex.EncodeToString(check[:])
 }
 
-// takeLegacy converts the records of e in place if the first release wrote e, and notes their expiry.
+// takeLegacy converts the records of e in place if release 0.1 wrote e, and notes their expiry.
 func (l *Log) takeLegacy(e entry) {
 	if e.number == 0 {
 		recordfmt.AllToLegacy(e.records)
@@ -106,7 +106,7 @@ func (l *Log) setFormat(ctx context.Context, s *stream, withLegacy bool) error {
 		return true
 	})
 	if err != nil {
-		return fmt.Errorf("change the format of the stream %s for records of the first release: %w", l.cfg.Stream, err)
+		return fmt.Errorf("change the format of the stream %s for records of release 0.1: %w", l.cfg.Stream, err)
 	}
 	return nil
 }
