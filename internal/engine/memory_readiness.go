@@ -108,7 +108,7 @@ func (m *memoryBackend) logListStart(v *view) {
 	case start == gossip.Always:
 		m.log.Info("holding a revocation list without a start time: no token is refused because of its age")
 	default:
-		m.log.Info("holding a revocation list: tokens issued before its start are refused", "start", start.Time())
+		m.log.Info("the list is in memory, so tokens issued before its start are refused", "start", start.Time())
 	}
 	m.listStart = start
 }
