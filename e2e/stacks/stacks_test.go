@@ -61,6 +61,10 @@ var setups = []setup{
 		truth: "flask-headers", start: script(python, "flaskapp.py", "both"),
 	},
 	{
+		name: "flask-session", row: "Flask-JWT-Extended: a blocked refresh token blocks its access tokens",
+		truth: "flask-headers", start: script(python, "flaskapp.py", "session"),
+	},
+	{
 		name: "flask-cookies", row: "Flask-JWT-Extended with cookies: the logout blocks the access token",
 		truth: "flask-cookies", start: script(python, "flaskapp.py", "cookies"),
 	},
@@ -91,6 +95,7 @@ const (
 	ends    = "ends"
 	livesOn = "lives on"
 	renews  = "renews"
+	escapes = "escapes"
 )
 
 func TestStacks(t *testing.T) {
@@ -140,6 +145,8 @@ func (o outcome) finding() string {
 		return livesOn
 	case o.Code == 1 && renewed > 0:
 		return renews
+	case o.Code == 1 && strings.Contains(o.Stdout, "failed: a thief who refreshes before the logout"):
+		return escapes
 	}
 	return fmt.Sprintf("exit code %d with %v", o.Code, o.Figures)
 }

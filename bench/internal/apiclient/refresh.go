@@ -9,32 +9,59 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
+
+	"rescind/bench/internal/measure"
 )
 
 // HasRefresh reports whether --refresh is given.
 func (c *Client) HasRefresh() bool { return c.refresh != nil }
 
 // ProveRefresh fails unless --refresh gives a working token before a logout. It has a login of its own, because refresh
-// tokens rotate.
-func (c *Client) ProveRefresh(ctx context.Context) error {
+// tokens rotate. It returns that login's token, and the one from the refresh.
+func (c *Client) ProveRefresh(ctx context.Context) (login, renewed Token, err error) {
 	at := c.Replicas[0]
-	t, err := c.logInPatiently(ctx, at, 1)
-	if err != nil {
-		return err
+	if login, err = c.logInPatiently(ctx, at, 1); err != nil {
+		return Token{}, Token{}, err
 	}
-	if err := c.seePass(ctx, at, t); err != nil {
-		return err
+	if err := c.seePass(ctx, at, login); err != nil {
+		return Token{}, Token{}, err
 	}
 
-	a := c.send(ctx, at, c.refresh, t)
-	renewed, err := c.renewedBy(a, t)
+	renewed, err = c.renewedBy(c.send(ctx, at, c.refresh, login), login)
+	if err == nil && renewed.Equal(login) { // JWTs without an ID are equal within a second.
+		measure.Sleep(ctx, time.Second)
+		renewed, err = c.renewedBy(c.send(ctx, at, c.refresh, renewed), renewed)
+	}
 	if err == nil {
 		err = c.seePass(ctx, at, renewed)
 	}
 	if err != nil {
-		return fmt.Errorf("%w. --refresh must work before a logout, or its refusal afterwards would prove nothing", err)
+		const rule = "--refresh must work before a logout, or its refusal afterwards would prove nothing"
+		return Token{}, Token{}, fmt.Errorf("%w. %s", err, rule)
 	}
-	return nil
+	return login, c.withVariants(renewed), nil
+}
+
+// LogOutStale logs out a user whose refresh token somebody else has used. If the API refuses that logout, the user's
+// client refreshes and tries again, which lets the API detect the reuse. An error means that the API gave no verdict.
+func (c *Client) LogOutStale(ctx context.Context, at *Replica, t Token) (Answer, error) {
+	a, refusal := c.LogOut(ctx, at, c.Logout, t)
+	if refusal != nil && !isInconclusive(a) {
+		a = c.send(ctx, at, c.refresh, t)
+		if renewed, err := c.renewedBy(a, t); err == nil {
+			a, _ = c.LogOut(ctx, at, c.Logout, renewed)
+		}
+	}
+	if isInconclusive(a) {
+		return a, a.Err()
+	}
+	return a, nil
+}
+
+// isInconclusive reports whether an answer says nothing about the request's tokens.
+func isInconclusive(a Answer) bool {
+	return a.Failed() || a.Status == http.StatusTooManyRequests || len(a.body) > maxAnswer
 }
 
 // Renews reports whether --refresh still gives a token that some replica accepts. It asks up to tries times, because
@@ -43,8 +70,7 @@ func (c *Client) Renews(ctx context.Context, at *Replica, t Token, tries int) (b
 	hasGivenToken := false
 	for ; tries > 0; tries-- {
 		a := c.send(ctx, at.Spread(), c.refresh, t)
-		isUnreadable := len(a.body) > maxAnswer
-		if a.Failed() || a.Status == http.StatusTooManyRequests || isUnreadable {
+		if isInconclusive(a) {
 			return false, a.Err() // A second try would prove nothing, because the first may have consumed the token.
 		}
 		renewed, refusal := c.renewedBy(a, t)

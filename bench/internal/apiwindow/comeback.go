@@ -36,7 +36,8 @@ func (t *Thief) renews(ctx context.Context, token apiclient.Token, user int) (bo
 
 // Confirm checks that the run's first and last tokens are still refused while a new login passes, also at --refresh.
 // Without that control, an API that blocks the bench with 403 would seem to have logged them out. Call it after Run,
-// with its trials. A token that works again is no error here, but a verdict, which [Thief.Show] reports.
+// with its trials. With --refresh, it then lets the thief refresh before one more logout. A thief who still has access
+// is no error here, but a verdict, which [Thief.Show] reports.
 func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 	hasFailed := func(trial Trial) bool { return trial.IsNeverRefused() || trial.Renewed }
 	if trials.count(hasFailed) > 0 {
@@ -61,7 +62,45 @@ func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 	}
 
 	if t.client.HasRefresh() {
-		return t.client.ProveRefresh(ctx)
+		return t.refreshEarly(ctx)
+	}
+	return nil
+}
+
+// refreshEarly makes a trial in which the thief refreshes first. The user's logout then names none of the thief's
+// tokens, so it must end the whole session. The other trials cannot do this, because a refresh may end their token.
+func (t *Thief) refreshEarly(ctx context.Context) error {
+	login, renewed, err := t.client.ProveRefresh(ctx)
+	if err != nil {
+		return err
+	}
+	if err := t.client.WarmWorkers(ctx, renewed); err != nil {
+		return err
+	}
+
+	p := &pursuit{thief: t, token: renewed, isWary: true}
+	p.sendLogout = func(ctx context.Context, at *apiclient.Replica) (apiclient.Answer, error) {
+		return t.client.LogOutStale(ctx, at, login)
+	}
+	trial, err := p.run(ctx, 0)
+	if err == nil {
+		trial.Renewed, err = t.renews(ctx, renewed, 1)
+	}
+	if err != nil {
+		return fmt.Errorf("log out after the thief's refresh: %w", err)
+	}
+	t.early = &trial
+
+	const escapes = "a thief who refreshes before the logout keeps access"
+	const cause = "The logout ends the user's own tokens, but not the whole session"
+	switch {
+	case trial.Renewed:
+		t.revival = fmt.Errorf("%s: --refresh still gave that thief a working token. %s", escapes, cause)
+	case trial.IsNeverRefused():
+		t.revival = fmt.Errorf("%s: the new token still worked %v after the logout. %s, or needs a longer --time-out",
+			escapes, t.timeout, cause)
+	default:
+		return p.checkCause(ctx, trial)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package apiwindow
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -16,7 +17,8 @@ import (
 	"rescind/bench/internal/apitest"
 )
 
-// refreshingAPI gives each refresh token once in JSON, and once in a cookie. A refresh consumes it.
+// refreshingAPI gives each refresh token once in JSON, and once in a cookie. A refresh consumes it. With a token, all
+// others of its kind end.
 type refreshingAPI struct {
 	access, refresh apitest.API
 	cookiePath      string
@@ -30,10 +32,13 @@ func (a *refreshingAPI) issue(w http.ResponseWriter, r *http.Request) {
 }
 
 func (a *refreshingAPI) serve(t *testing.T) apiclient.Description {
+	a.access.EndsAll = true
+	a.refresh.EndsAll = true
 	logout := func(w http.ResponseWriter, r *http.Request) {
 		a.access.EndBearer(w, r)
-		a.refresh.End(apitest.CookieOf(r, "refresh"))
-		a.refresh.End(r.FormValue("token"))
+		if token := cmp.Or(apitest.CookieOf(r, "refresh"), r.FormValue("token")); token != "" {
+			a.refresh.End(token)
+		}
 	}
 	mux := apitest.Routes(a.issue, logout, func(_ http.ResponseWriter, r *http.Request) bool {
 		return a.access.IsLive(apitest.BearerOf(r))

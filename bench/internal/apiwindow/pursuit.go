@@ -31,6 +31,10 @@ type pursuit struct {
 	token  apiclient.Token
 	isWary bool // See [Thief.isWary].
 	began  time.Time
+
+	// sendLogout makes the user's logout.
+	sendLogout func(context.Context, *apiclient.Replica) (apiclient.Answer, error)
+
 	logout apiclient.Answer // Only logOut writes this answer.
 
 	nextDone chan struct{} // nextDone is closed when the first checks after the logout's answer have been recorded.
@@ -39,8 +43,21 @@ type pursuit struct {
 
 // pursue logs the token out at one replica, and returns when the window is known at all of them.
 func (t *Thief) pursue(ctx context.Context, token apiclient.Token, at int, isWary bool) (Trial, error) {
-	p := &pursuit{thief: t, token: token, isWary: isWary, nextDone: make(chan struct{})}
-	for range t.client.Replicas {
+	p := &pursuit{thief: t, token: token, isWary: isWary}
+	p.sendLogout = func(ctx context.Context, at *apiclient.Replica) (apiclient.Answer, error) {
+		return t.client.LogOut(ctx, at, t.client.Logout, token)
+	}
+	trial, err := p.run(ctx, at)
+	if err != nil {
+		return Trial{}, err
+	}
+	return trial, p.checkCause(ctx, trial)
+}
+
+// run sends the logout to one replica, and follows the token at all of them.
+func (p *pursuit) run(ctx context.Context, at int) (Trial, error) {
+	p.nextDone = make(chan struct{})
+	for range p.thief.client.Replicas {
 		p.replicas = append(p.replicas, newSighting())
 	}
 	p.began = time.Now()
@@ -58,7 +75,7 @@ func (t *Thief) pursue(ctx context.Context, token apiclient.Token, at int, isWar
 	for _, s := range p.replicas {
 		p.addReplica(&trial, s.state())
 	}
-	return trial, p.checkCause(ctx, trial)
+	return trial, nil
 }
 
 // addReplica adds the outcome at the next replica to a trial.
@@ -98,8 +115,7 @@ func (p *pursuit) checkCause(ctx context.Context, trial Trial) error {
 
 // logOut sends the logout, and then the next request to every replica.
 func (p *pursuit) logOut(ctx context.Context, trial *Trial) error {
-	client := p.thief.client
-	a, err := client.LogOut(ctx, client.Replicas[trial.Replica], client.Logout, p.token)
+	a, err := p.sendLogout(ctx, p.thief.client.Replicas[trial.Replica])
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ const maxRows = 8
 func (t *Thief) Show(r *report.Result, trials Trials) error {
 	r.Set("api.logouts", float64(len(trials)))
 	r.Evidence = append(t.client.Evidence(), t.describeChecks(trials))
-	if t.revival != nil { // The refusals did not last, so the trials' windows are too short.
+	if t.revival != nil { // The trials' windows are shorter than the thief's.
 		return r.Fail(t.revival)
 	}
 
@@ -56,6 +56,9 @@ func (t *Thief) describeChecks(trials Trials) report.Fact {
 	}
 	text := fmt.Sprintf("%s at %s, after %s by %v", report.Number(float64(checks)),
 		count(len(t.client.Replicas), "URL"), count(len(trials), "logout"), t.client.Logout)
+	if t.early != nil {
+		text += "; before one more logout, the thief used --refresh"
+	}
 	if t.hasWorkers() {
 		text += "; a URL accepted a token after refusing it, so it counts as several workers"
 	}

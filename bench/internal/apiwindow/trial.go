@@ -58,6 +58,13 @@ func (trials Trials) count(matches func(Trial) bool) (n int) {
 	return n
 }
 
+func (trials Trials) longestWindow() (longest time.Duration) {
+	for _, t := range trials {
+		longest = max(longest, t.Window())
+	}
+	return longest
+}
+
 // otherWay returns the first [Trial.Way] that is not empty.
 func (trials Trials) otherWay() string {
 	for _, t := range trials {

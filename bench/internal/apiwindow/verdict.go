@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 )
 
@@ -24,6 +25,10 @@ func (t *Thief) conclude(r *report.Result, trials Trials) error {
 	if isEndless && t.hasWorkers() {
 		remarks += ". It passed again after a refusal: a worker may have missed the logout, " +
 			"or a request under way may have saved the session again"
+	}
+	if t.early != nil && t.early.HasOutlivedAnswer && t.early.Window() > trials.longestWindow() {
+		remarks += fmt.Sprintf(". A token from a refresh before the logout still worked for %s ms",
+			report.Number(measure.Millis(t.early.Window())))
 	}
 	if caveat := t.client.CheckCaveat(); caveat != "" {
 		remarks += ". " + caveat

@@ -1,7 +1,7 @@
 """Flask-JWT-Extended with a blocklist in memory. The library has no routes of its own.
 
 SETUP is "headers" or "cookies", where the logout blocks only the access token, or "both", where it also blocks the
-refresh token.
+refresh token, or "session", where that block also covers each access token that names the refresh token.
 """
 
 import os
@@ -19,6 +19,8 @@ blocked: set[str] = set()
 
 
 def is_blocked(_header: dict[str, Any], claims: dict[str, Any]) -> bool:
+    if SETUP == "session" and claims.get("refresh_jti") in blocked:
+        return True
     return claims["jti"] in blocked
 
 
@@ -65,7 +67,7 @@ def logout() -> Response:
     jwt.verify_jwt_in_request()
     claims = jwt.get_jwt()
     blocked.add(claims["jti"])
-    if SETUP == "both":
+    if SETUP in ("both", "session"):
         blocked.add(claims["refresh_jti"])
 
     response = jsonify()

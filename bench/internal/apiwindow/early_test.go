@@ -1,0 +1,135 @@
+package apiwindow
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"rescind/bench/internal/apiclient"
+	"rescind/bench/internal/apitest"
+)
+
+// pairAPI issues pairs of tokens. Unless a field says otherwise, its logout ends only the pair that it gets.
+type pairAPI struct {
+	rotates      bool          // A refresh ends the old pair.
+	detectsReuse bool          // A dead refresh token ends its session.
+	endsSession  bool          // A logout ends the session too.
+	delay        time.Duration // The end of a session takes this long to reach the checks.
+	staleStatus  int           // If it is set, it replaces 401 at a logout with a dead token.
+	hasNoIDs     bool          // A session's access tokens are equal within a second.
+
+	sessions apitest.API
+	dead     sync.Map
+}
+
+// issue writes two tokens, which begin with their session and a tilde.
+func (a *pairAPI) issue(w http.ResponseWriter, session string) {
+	id := apitest.NewJWT()
+	if a.hasNoIDs {
+		id = fmt.Sprint(time.Now().Unix())
+	}
+	fmt.Fprintf(w, `{"access":"%s~%s","refresh":"%[1]s~%[3]s"}`, session, id, apitest.NewJWT())
+}
+
+func sessionOf(token string) string {
+	session, _, _ := strings.Cut(token, "~")
+	return session
+}
+
+func (a *pairAPI) isDead(token string) bool {
+	_, is := a.dead.Load(token)
+	return is
+}
+
+func (a *pairAPI) endPair(r *http.Request) {
+	a.dead.Store(cmp.Or(apitest.BearerOf(r), r.Header.Get("X-Access")), true)
+	a.dead.Store(r.FormValue("refresh"), true)
+}
+
+func (a *pairAPI) logOut(w http.ResponseWriter, r *http.Request) {
+	if a.isDead(apitest.BearerOf(r)) {
+		w.WriteHeader(cmp.Or(a.staleStatus, http.StatusUnauthorized))
+		return
+	}
+	a.endPair(r)
+	if a.endsSession {
+		a.sessions.End(sessionOf(apitest.BearerOf(r)))
+	}
+}
+
+func (a *pairAPI) refresh(w http.ResponseWriter, r *http.Request) {
+	token := r.FormValue("refresh")
+	if a.isDead(token) && a.detectsReuse {
+		a.sessions.End(sessionOf(token))
+	}
+	if a.isDead(token) || !a.sessions.IsLive(sessionOf(token)) {
+		w.WriteHeader(http.StatusBadRequest)
+		return
+	}
+	if a.rotates {
+		a.endPair(r)
+	}
+	a.issue(w, sessionOf(token))
+}
+
+func (a *pairAPI) check(w http.ResponseWriter, r *http.Request) {
+	token := apitest.BearerOf(r)
+	if a.isDead(token) {
+		w.WriteHeader(http.StatusUnauthorized)
+		return
+	}
+	r.Header.Set("Authorization", "Bearer "+sessionOf(token))
+	a.sessions.Replica(a.delay).ServeHTTP(w, r)
+}
+
+func (a *pairAPI) serve(t *testing.T) apiclient.Description {
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /login", func(w http.ResponseWriter, _ *http.Request) { a.issue(w, a.sessions.Issue()) })
+	mux.HandleFunc("GET /me", a.check)
+	mux.HandleFunc("POST /logout", a.logOut)
+	mux.HandleFunc("POST /refresh", a.refresh)
+
+	d := apitest.Serve(t, mux)
+	d.TokenFrom = "json:access"
+	d.Logout = "POST /logout refresh={json:refresh}"
+	d.Refresh = "POST /refresh refresh={json:refresh}"
+	d.RefreshHeaders = []string{"X-Access: {json:access}"}
+	return d
+}
+
+func TestAThiefWhoRefreshesBeforeTheLogout(t *testing.T) {
+	const escapes = "failed: a thief who refreshes before the logout keeps access"
+	const isStopped = "The token never passed after its logout's answer"
+
+	for name, test := range map[string]struct {
+		api  *pairAPI
+		want string
+	}{
+		"outlives a logout of one pair":  {&pairAPI{}, escapes},
+		"waits for a token that differs": {&pairAPI{hasNoIDs: true}, escapes},
+		"takes over a rotating session":  {&pairAPI{rotates: true, endsSession: true}, escapes},
+		"keeps only an access token":     {&pairAPI{endsSession: true, delay: time.Hour}, "new token still worked"},
+		"ends with the session":          {&pairAPI{endsSession: true}, isStopped},
+		"ends when reuse is detected":    {&pairAPI{rotates: true, detectsReuse: true}, isStopped},
+		"has a longer window":            {&pairAPI{endsSession: true, delay: 150 * ms}, "logout still worked for 1"},
+	} {
+		inVirtualTime(t, name, func(t *testing.T) {
+			r, err := measureOnce(t, test.api.serve(t))
+			expectText(t, r.Conclusion, test.want)
+			expectText(t, r.Text(), "before one more logout")
+			if _, hasWindow := r.Figures["api.window.max"]; hasWindow != (err == nil) {
+				t.Errorf("the error is %v, and the figures are %v", err, r.Figures)
+			}
+		})
+	}
+
+	inVirtualTime(t, "gets no verdict from a server's error", func(t *testing.T) {
+		api := &pairAPI{rotates: true, staleStatus: http.StatusInternalServerError}
+		_, err := measureOnce(t, api.serve(t))
+		expectText(t, fmt.Sprint(err), "log out after the thief's refresh", "500")
+	})
+}
