@@ -5,8 +5,10 @@ package guard
 
 import (
 	"context"
+	"errors"
 	"slices"
 
+	"rescind"
 	"rescind/internal/issuertext"
 	"rescind/internal/logout"
 	"rescind/token"
@@ -15,6 +17,10 @@ import (
 // revokeByName carries out a request that names a user or a session.
 func (g *Guard) revokeByName(ctx context.Context, req logout.Request) error {
 	filing, mayMiss := g.filingByName()
+	if _, wouldCross := errors.AsType[*rescind.InvalidError](mayMiss); wouldCross {
+		return mayMiss
+	}
+
 	names := filing.AlsoUnder
 	if req.Action == logout.Reinstate {
 		names = g.namesToLift(filing, req.ID)

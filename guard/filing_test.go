@@ -161,6 +161,25 @@ func TestAScriptLiftsABanUnderAFormerName(t *testing.T) {
 	})
 }
 
+func TestAScriptSparesAnApplicationThatHadTheDefaultName(t *testing.T) {
+	withTable(t, token.TrustedIssuer{}, func(t *testing.T, script *guard.Guard, b *tableBackend) {
+		ctx := t.Context()
+		shop := b.startAPI(t, "shop", guard.DefaultIssuer)
+		b.rows[0].Fingerprints = 2 // The script has only the blog's secret.
+		b.startAPI(t, "blog")
+		must(b.node.Suspend(ctx, rescind.Suspension{Issuer: guard.DefaultIssuer, Subject: "eve"}, rescind.AckLocal))
+
+		ada := ofShop("ada")
+		wantText(t, script.Suspend(ctx, "ada"), "guard.Config.Issuer.Issuer")
+		wantText(t, script.LogoutUser(ctx, "ada"), "guard.Config.Issuer.Issuer")
+		wantText(t, script.LogoutSession(ctx, "phone of ada"), "guard.Config.Issuer.Issuer")
+		wantErr(t, errOf(shop.Check(ctx, ada)), nil)
+
+		wantText(t, script.Reinstate(ctx, "eve"), "guard.Config.Issuer.Issuer")
+		wantErr(t, errOf(shop.Check(ctx, ofShop("eve"))), token.ErrSuspended)
+	})
+}
+
 func TestTheAPILiftsABanUnderTheDefaultNameOnlyWithItsOwn(t *testing.T) {
 	withTable(t, token.TrustedIssuer{Issuer: "shop"}, func(t *testing.T, api *guard.Guard, b *tableBackend) {
 		ctx, unnamed := t.Context(), newGuard(t, b.node, guard.Config{})

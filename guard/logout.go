@@ -125,6 +125,8 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 //   - The guard has seen refresh tokens that lack the claim, and cannot tell which are the user's. Reinstate is exempt.
 //   - The guard cannot tell under which issuer's name the replicas of its database look the user up.
 //
+// A guard without an issuer's name stores nothing if its record would also apply to a second named application.
+//
 // These three methods use the administrators' reserve, so they work on a full list.
 func (g *Guard) LogoutUser(ctx context.Context, user string) error {
 	return g.revokeUser(ctx, user, logout.Revoke)

@@ -57,10 +57,14 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 		return err
 	}
 
+	filing, mayMiss := m.host.Filing()
+	if _, wouldCross := errors.AsType[*rescind.InvalidError](mayMiss); wouldCross {
+		return mayMiss
+	}
+
 	// The record must outlast every access token. A token from before a change of AccessLifetime may live longer than a
 	// new one, and only its row shows that. If the rows cannot be read, the record is stored and the error is returned.
 	rows, unread := m.store.OfUser(sessionstore.AsLogout(ctx), user)
-	filing, mayMiss := m.host.Filing()
 	forcedRefresh := hooks.Of(m.guard.Verifier()).Sessions.ForcedRefresh
 	forced := forcedRefresh(m.host.Issuer.Issuer, user)
 	until := rescind.MillisOf(forced.IssuedBefore.Add(m.config.AccessLifetime))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"rescind"
 	"rescind/internal/problem"
 	"rescind/internal/recordfmt"
 	"rescind/token"
@@ -49,7 +50,9 @@ type Filing struct {
 //	has a name that nothing confirms  the default name, if that is the only other row and has the guard's secret
 //	has a confirmed name              nothing
 //
-// A guard with a name thus never files under the name of a second application.
+// A guard with a name thus never files under the name of a second application. A guard without a name would do so if a
+// second application has the default name as its name or alias. For a logout that names a user or a session, the error
+// is then a *rescind.InvalidError, and the caller must store nothing.
 func File(l Logout, table Table) (Filing, error) {
 	isConfirmed := l.HasSeenToken || table.has(l.isConfirmedBy)
 	others := table.where(func(row recorded) bool { return row.Issuer != l.Own.Issuer })
@@ -65,6 +68,8 @@ func File(l Logout, table Table) (Filing, error) {
 	switch {
 	case !targets.isOneApplication():
 		return Filing{}, l.errMayMiss("several applications have this secret", targets)
+	case !l.IsOfToken && targets.has(recorded.isProven) && table.has(l.wouldCrossTo):
+		return Filing{}, l.errWouldCross(table.where(l.wouldCrossTo))
 	case len(targets) > 0, l.HasSeenToken:
 	case table.has(l.isInDoubtOf), !isConfirmed && !l.isUnrivalled(table):
 		return Filing{}, l.errMayMiss("this program has seen no token, and the replicas use other names", others)
@@ -125,6 +130,13 @@ func (l Logout) isInDoubtOf(row recorded) bool {
 	return isUnnamed(l.Own) && row.secret == hiddenSecret && !row.lists(l.Own.Issuer)
 }
 
+// wouldCrossTo reports whether row belongs to a named application with another secret, which would find the records of
+// a guard without a name.
+func (l Logout) wouldCrossTo(row recorded) bool {
+	isOtherApplication := row.isNamed() && row.secret == otherSecret
+	return isUnnamed(l.Own) && isOtherApplication && row.lists(l.Own.Issuer)
+}
+
 // isLookedUpBy reports whether row's writer looks the token up under the guard's name. A guard without a name also
 // looks each token up under its iss.
 func (l Logout) isLookedUpBy(row recorded) bool {
@@ -153,5 +165,14 @@ func (l Logout) errMayMiss(cause string, rows Table) error {
 		Detail: fmt.Sprintf("the logout is stored under the issuer %q, and may end no token, because %s: %q; set "+
 			"guard.Config.Issuer.Issuer to the application's value, or delete the rows of unused names in rescind_settings",
 			l.Own.Issuer, cause, rows.names()),
+	}
+}
+
+func (l Logout) errWouldCross(rows Table) error {
+	return &rescind.InvalidError{
+		Field: "guard.Config.Issuer.Issuer",
+		Problem: fmt.Sprintf("is empty, so nothing is stored: a record under the default name %q would also apply to "+
+			"the users of %q, which has another secret; set the field to the application's value",
+			l.Own.Issuer, rows.names()),
 	}
 }

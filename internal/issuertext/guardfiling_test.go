@@ -1,11 +1,13 @@
 package issuertext
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 
+	"rescind"
 	"rescind/internal/issuerrow"
 	"rescind/token"
 )
@@ -26,6 +28,7 @@ var knownRows = map[string]issuerrow.Row{
 	"blog":          {Issuer: "blog", Fingerprints: 1, Claims: `{"allow_no_iss":true}`},
 	"blog?":         {Issuer: "blog", Fingerprints: 1, Claims: `{"tentative":true}`},
 	"foreign-blog?": {Issuer: "blog", Fingerprints: 2, Claims: `{"tentative":true}`},
+	"former-app":    {Issuer: "wiki", Fingerprints: 2, Claims: `{"aliases":["app"]}`},
 	"provider":      {Issuer: "provider", Claims: `{}`},
 	"damaged":       {Issuer: "damaged", Fingerprints: 1, Claims: `{`},
 }
@@ -105,6 +108,33 @@ func TestFile(t *testing.T) {
 		}
 		if got != c.alsoUnder {
 			t.Errorf("%s: got %q, want %q; the error is %v", name, got, c.alsoUnder, err)
+		}
+	}
+}
+
+func TestFileKeepsTheDefaultNameFromASecondApplication(t *testing.T) {
+	script := Logout{Own: onlySecret}
+	ofToken := Logout{Own: onlySecret, HasSeenToken: true, IsOfToken: true, Iss: "shop"}
+	unnamedAPI := Logout{Own: onlySecret, HasSeenToken: true}
+	namedScript := Logout{Own: token.TrustedIssuer{Issuer: "shop"}}
+
+	for name, c := range map[string]struct {
+		logout    Logout
+		rows      string
+		isRefused bool
+	}{
+		"a script":                        {logout: script, rows: "former-app shop", isRefused: true},
+		"a back office":                   {logout: unnamedAPI, rows: "app former-app shop", isRefused: true},
+		"a named script":                  {logout: namedScript, rows: "former-app shop"},
+		"the logout of a token":           {logout: ofToken, rows: "former-app shop"},
+		"an unnamed API and its script":   {logout: unnamedAPI, rows: "app former-app shop?"},
+		"a row with the former secret":    {logout: script, rows: "foreign-app shop"},
+		"an application without an alias": {logout: script, rows: "blog foreign-shop"},
+	} {
+		_, err := File(c.logout, tableWith(c.rows))
+		_, isRefused := errors.AsType[*rescind.InvalidError](err)
+		if isRefused != c.isRefused {
+			t.Errorf("%s: the error is %v", name, err)
 		}
 	}
 }
