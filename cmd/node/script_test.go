@@ -104,6 +104,7 @@ func TestScriptWithSessions(t *testing.T) {
 		l.wantIssuerError(func(ctx context.Context, user string) error { return script.EndOthers(ctx, user, "") }, "ada")
 		l.do(script.ForceRefresh, "ada")
 		l.await(api, tokens.AccessToken, token.ErrExpired)
+		l.wantIssuerError(script.Forget, "ada")
 
 		misspelt := managerOf(l.open(token.TrustedIssuer{Issuer: "shop/"}))
 		l.wantIssuerError(misspelt.ForceRefresh, "ada")

@@ -93,7 +93,8 @@ func (m *Manager) checkWithoutRows(user string, rows []sessionstore.Row) error {
 }
 
 // Forget is for a deleted account. It calls the guard's LogoutUser, and deletes the user's rows with their devices and
-// addresses.
+// addresses. A script that lacks the application's Issuer.Issuer ends the tokens, but cannot delete the rows, and gets
+// an error.
 func (m *Manager) Forget(ctx context.Context, user string) error {
 	if err := checkUser(user); err != nil {
 		return err
@@ -119,7 +120,10 @@ func (m *Manager) Forget(ctx context.Context, user string) error {
 	if err := m.end(ctx, laterLogins, ""); err != nil {
 		return err
 	}
-	return cmp.Or(m.store.Delete(ctx, idsOf(rows)), logoutErr)
+	if err := m.store.Delete(ctx, idsOf(rows)); err != nil {
+		return err
+	}
+	return cmp.Or(logoutErr, m.checkNoneLeft(ctx, user))
 }
 
 // end revokes the sessions of rows, and then deletes the rows. It also revokes those that the list already refuses,

@@ -23,6 +23,12 @@ var errForeign = &problem.Error{
 		"guard.Config.Issuer.IssuerAliases at all replicas; give another application its own RESCIND_CLUSTER_NAME",
 }
 
+var errRowsLeft = &problem.Error{
+	Kind: problem.CannotKnow,
+	Detail: "the user is logged out, but the rows of the sessions were not deleted, because they have another issuer's " +
+		"name; set guard.Config.Issuer.Issuer to the application's value",
+}
+
 func (m *Manager) isForeign(row sessionstore.Row) bool { return !m.isOwnIssuer(row.Issuer) }
 
 func (m *Manager) isOwnIssuer(name string) bool { return slices.Contains(m.issuerNames, name) }
@@ -40,6 +46,21 @@ func (m *Manager) checkNoneForeign(ctx context.Context, rows []sessionstore.Row)
 		separate = append(separate, row.Issuer)
 	}
 	return nil
+}
+
+// checkNoneLeft returns an error if a user has foreign rows of the application for which this guard files logouts.
+func (m *Manager) checkNoneLeft(ctx context.Context, user string) error {
+	rows, err := m.store.OfUser(ctx, user)
+	if err != nil || !slices.ContainsFunc(rows, m.isForeign) {
+		return err
+	}
+
+	filing, err := m.host.Filing()
+	isLeft := func(row sessionstore.Row) bool { return slices.Contains(filing.AlsoUnder, row.Issuer) }
+	if slices.ContainsFunc(rows, isLeft) {
+		return errRowsLeft
+	}
+	return err
 }
 
 // hasForeignEnded reports whether the session of a foreign row has ended, whatever the settings of its guard.

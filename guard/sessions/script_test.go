@@ -1,6 +1,8 @@
 package sessions_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"rescind"
@@ -28,5 +30,22 @@ func TestForceRefreshStoresNothingThatWouldReachASecondApplication(t *testing.T)
 		script.fileBy(issuertext.Filing{}, wouldCross)
 		wantIs(t, script.ForceRefresh(t.Context(), "ada"), wouldCross)
 		wantNil(t, shop.check(tokens))
+	})
+}
+
+func TestForgetReportsTheRowsThatAScriptLeaves(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		shop := newApp(t, sessions.Config{}, func(c *guard.Config) { c.Issuer.Issuer = "shop" })
+		shop.login("ada")
+
+		other := appOn(t, shop.node, sessions.Config{})
+		wantNil(t, other.Forget(t.Context(), "ada")) // The rows are those of a separate application.
+
+		script := appOn(t, shop.node, sessions.Config{})
+		script.fileBy(issuertext.Filing{AlsoUnder: []string{"shop"}}, nil)
+		wantNil(t, script.Forget(t.Context(), "bob"))
+		if err := script.Forget(t.Context(), "ada"); !strings.Contains(fmt.Sprint(err), "guard.Config.Issuer.Issuer") {
+			t.Errorf("got the error %v, want one that names the setting", err)
+		}
 	})
 }
