@@ -161,6 +161,15 @@ func TestAScriptLiftsABanUnderAFormerName(t *testing.T) {
 	})
 }
 
+func TestAScriptWithAFormerNameLiftsTheAPIsBan(t *testing.T) {
+	withTable(t, token.TrustedIssuer{Issuer: "former"}, func(t *testing.T, script *guard.Guard, b *tableBackend) {
+		api := b.startAPI(t, "shop", "former")
+		wantErr(t, api.Suspend(t.Context(), "ada"), nil)
+		wantErr(t, script.Reinstate(t.Context(), "ada"), nil)
+		wantErr(t, errOf(api.Check(t.Context(), ofShop("ada"))), nil)
+	})
+}
+
 func TestAScriptSparesAnApplicationThatHadTheDefaultName(t *testing.T) {
 	withTable(t, token.TrustedIssuer{}, func(t *testing.T, script *guard.Guard, b *tableBackend) {
 		ctx := t.Context()

@@ -77,6 +77,7 @@ func File(l Logout, table Table) (Filing, error) {
 
 	filing := l.filingUnder(targets)
 	filing.MayHaveTwin = !isUnnamed(l.Own) && (len(others) == 0 || isOnlyUnnamedWithSameSecret(others))
+	filing.LiftUnder = append(filing.LiftUnder, others.where(l.isAliasOf).names()...)
 	for _, row := range table.where(l.isLookedUpBy) {
 		row.Issuer = l.Own.Issuer
 		filing.Readers = append(filing.Readers, row.TrustedIssuer)
@@ -128,6 +129,12 @@ func (l Logout) isUnrivalled(table Table) bool {
 // does not settle that, because a back office may have written it.
 func (l Logout) isInDoubtOf(row recorded) bool {
 	return isUnnamed(l.Own) && row.secret == hiddenSecret && !row.lists(l.Own.Issuer)
+}
+
+// isAliasOf reports whether row belongs to the guard's application, and lists the guard's name. The application's own
+// suspensions are stored under the row's name.
+func (l Logout) isAliasOf(row recorded) bool {
+	return !isUnnamed(l.Own) && row.lists(l.Own.Issuer) && row.secret != otherSecret
 }
 
 // wouldCrossTo reports whether row belongs to a named application with another secret, which would find the records of

@@ -157,6 +157,16 @@ func TestFileSaysWhereABanIsLifted(t *testing.T) {
 		t.Errorf("a script lifts bans under the former names %q", filing.LiftUnder)
 	}
 
+	for _, c := range []struct{ name, rows, want string }{
+		{name: "shop", rows: "blog shop store", want: "store"},
+		{name: "app", rows: "former-app", want: ""},
+	} {
+		filing, _ := File(Logout{Own: token.TrustedIssuer{Issuer: c.name}}, tableWith(c.rows))
+		if got := strings.Join(filing.LiftUnder, " "); got != c.want {
+			t.Errorf("a script with the former name %s lifts bans under %q", c.name, got)
+		}
+	}
+
 	api := Logout{Own: token.TrustedIssuer{Issuer: "shop"}, HasSeenToken: true}
 	for rows, want := range map[string]bool{
 		"shop": true, "app shop": true, "foreign-app shop": false, "named-app shop": false, "app blog shop": false,
