@@ -139,14 +139,14 @@ func (o outcome) finding() string {
 	hasPassed := never > 0 || renewed > 0 || o.Figures["api.next_passed"] > 0
 
 	switch {
+	case o.Code == 0 && !hasPassed && strings.Contains(o.Stdout, "Warning: a thief who refreshes before the logout"):
+		return escapes
 	case o.Code == 0 && !hasPassed:
 		return ends
 	case o.Code == 1 && never > 0:
 		return livesOn
 	case o.Code == 1 && renewed > 0:
 		return renews
-	case o.Code == 1 && strings.Contains(o.Stdout, "failed: a thief who refreshes before the logout"):
-		return escapes
 	}
 	return fmt.Sprintf("exit code %d with %v", o.Code, o.Figures)
 }

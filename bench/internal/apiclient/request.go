@@ -60,8 +60,8 @@ func (c *Client) newRequest(ctx context.Context, base string, route *Route, t To
 		request.Header.Set("Content-Type", route.body.contentType())
 	}
 
-	// Where the user has placed the token, it goes nowhere else. A client's Basic credentials thus survive, and they
-	// also do at a logout that names the refresh token.
+	// If the user has placed the token, the bench adds it nowhere else. That preserves a client's Basic credentials.
+	// A logout whose body has a placeholder keeps them too.
 	isBasic := strings.HasPrefix(request.Header.Get(bearer.name), "Basic ")
 	isFromClient := isBasic && route.isLogout() && len(route.body.holes) > 0
 	isPlaced := isAuthorized || route.has(theToken) || (isFromClient && slices.Contains(t.places, bearer))

@@ -51,7 +51,7 @@ var (
 	// routeForm captures a method, a service, a path, a query and a body.
 	routeForm = regexp.MustCompile(`(?s)^\s*([A-Za-z]+)\s+(\w+://[^\s/?]*)?([^\s?]*)(\S*)\s*(.*?)\s*$`)
 
-	// valueInPath matches the rest of a path that a form has joined, because the blank between them is missing.
+	// valueInPath matches a form body that has become part of the path, because the blank before it is missing.
 	valueInPath = regexp.MustCompile(`=.*`)
 )
 

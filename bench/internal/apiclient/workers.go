@@ -11,8 +11,8 @@ import (
 	"rescind/bench/internal/measure"
 )
 
-// overlap is how many requests go to a URL at once, because a server may give all others to its first idle worker.
-// More would overflow the listen queue of some development servers.
+// overlap is how many requests go to a URL at once. A server may give all sequential requests to its first idle
+// worker. More would overflow the listen queue of some development servers.
 const overlap = 4
 
 // WarmWorkers sends a live token twice over each connection to each URL, so that every worker's cache holds it. It

@@ -102,7 +102,7 @@ func (a *pairAPI) serve(t *testing.T) apiclient.Description {
 }
 
 func TestAThiefWhoRefreshesBeforeTheLogout(t *testing.T) {
-	const escapes = "failed: a thief who refreshes before the logout keeps access"
+	const escapes = "Warning: a thief who refreshes before the logout keeps access"
 	const isStopped = "The token never passed after its logout's answer"
 
 	for name, test := range map[string]struct {
@@ -111,18 +111,18 @@ func TestAThiefWhoRefreshesBeforeTheLogout(t *testing.T) {
 	}{
 		"outlives a logout of one pair":  {&pairAPI{}, escapes},
 		"waits for a token that differs": {&pairAPI{hasNoIDs: true}, escapes},
-		"takes over a rotating session":  {&pairAPI{rotates: true, endsSession: true}, escapes},
+		"takes over a rotating session":  {&pairAPI{rotates: true, endsSession: true}, "--refresh still gave"},
 		"keeps only an access token":     {&pairAPI{endsSession: true, delay: time.Hour}, "new token still worked"},
 		"ends with the session":          {&pairAPI{endsSession: true}, isStopped},
 		"ends when reuse is detected":    {&pairAPI{rotates: true, detectsReuse: true}, isStopped},
-		"has a longer window":            {&pairAPI{endsSession: true, delay: 150 * ms}, "logout still worked for 1"},
+		"has a longer window":            {&pairAPI{endsSession: true, delay: 150 * ms}, "new token still worked for 1"},
 	} {
 		inVirtualTime(t, name, func(t *testing.T) {
 			r, err := measureOnce(t, test.api.serve(t))
 			expectText(t, r.Conclusion, test.want)
 			expectText(t, r.Text(), "before one more logout")
-			if _, hasWindow := r.Figures["api.window.max"]; hasWindow != (err == nil) {
-				t.Errorf("the error is %v, and the figures are %v", err, r.Figures)
+			if hasWarning := strings.HasPrefix(r.Conclusion, escapes); err != nil || hasWarning == (test.want == isStopped) {
+				t.Errorf("the error is %v, and the verdict is %q", err, r.Conclusion)
 			}
 		})
 	}

@@ -88,7 +88,7 @@ func (p *pursuit) addReplica(trial *Trial, v verdicts) {
 
 	if !v.accepted.Sent.Before(p.logout.Received) {
 		trial.HasOutlivedAnswer = true
-		// Among workers, chance decides which way reaches the one that lags.
+		// With several workers, chance decides which variant of the token reaches the worker that lags.
 		if v.tokenPassed.Before(p.logout.Received) || !v.isMixed {
 			trial.Way = cmp.Or(trial.Way, v.accepted.Way)
 		}

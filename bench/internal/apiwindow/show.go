@@ -18,7 +18,7 @@ const maxRows = 8
 func (t *Thief) Show(r *report.Result, trials Trials) error {
 	r.Set("api.logouts", float64(len(trials)))
 	r.Evidence = append(t.client.Evidence(), t.describeChecks(trials))
-	if t.revival != nil { // The trials' windows are shorter than the thief's.
+	if t.revival != nil { // The refusals did not last, so the trials' windows are too short.
 		return r.Fail(t.revival)
 	}
 

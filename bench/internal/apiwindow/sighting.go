@@ -16,8 +16,8 @@ type verdicts struct {
 	count    int              // This many acceptances and refusals have arrived.
 
 	// A check goes on to a token's variants if the token itself is refused, so these two times leave variants out.
-	tokenPassed  time.Time // The latest check was sent at this time in which the token passed.
-	tokenRefused time.Time // The first check ended at this time in which it did not.
+	tokenPassed  time.Time // This is when the latest check that accepted the token was sent.
+	tokenRefused time.Time // This is when the first check that refused the token ended.
 
 	isMixed bool // An acceptance has followed a refusal.
 }

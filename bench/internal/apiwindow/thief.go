@@ -49,7 +49,7 @@ type Thief struct {
 	users   int             // This many users have been used.
 	running atomic.Int64    // This many trials are following their token.
 	isMixed []atomic.Bool   // Each is true once that URL has accepted a token after refusing it.
-	revival error           // Confirm sets this error if the thief has access that the trials do not show.
+	revival error           // Confirm sets this error if a logged-out token works again.
 	early   *Trial          // Confirm sets this trial, in which the thief has refreshed before the logout.
 
 	mu           sync.Mutex // mu guards the fields below during Run.

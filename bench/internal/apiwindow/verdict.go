@@ -26,10 +26,6 @@ func (t *Thief) conclude(r *report.Result, trials Trials) error {
 		remarks += ". It passed again after a refusal: a worker may have missed the logout, " +
 			"or a request under way may have saved the session again"
 	}
-	if t.early != nil && t.early.HasOutlivedAnswer && t.early.Window() > trials.longestWindow() {
-		remarks += fmt.Sprintf(". A token from a refresh before the logout still worked for %s ms",
-			report.Number(measure.Millis(t.early.Window())))
-	}
 	if caveat := t.client.CheckCaveat(); caveat != "" {
 		remarks += ". " + caveat
 	}
@@ -50,7 +46,26 @@ func (t *Thief) conclude(r *report.Result, trials Trials) error {
 			renewed, logouts, remarks))
 	}
 	r.Conclusion = fmt.Sprintf("%s (median of %s)%s.", t.Summary(trials), logouts, remarks)
+	if access := t.describeEarlyAccess(trials); access != "" {
+		r.Conclusion = fmt.Sprintf("Warning: a thief who refreshes before the logout keeps access: %s. "+
+			"The rest holds for the login's own tokens. %s", access, r.Conclusion)
+	}
 	return nil
+}
+
+// describeEarlyAccess says what a refresh before the logout has gained the thief. It returns "" if that is nothing.
+func (t *Thief) describeEarlyAccess(trials Trials) string {
+	switch early := t.early; {
+	case early == nil:
+		return ""
+	case early.Renewed:
+		return "--refresh still gave that thief a working token"
+	case early.IsNeverRefused():
+		return fmt.Sprintf("the new token still worked %v after the logout", t.timeout)
+	case early.HasOutlivedAnswer && early.Window() > trials.longestWindow():
+		return fmt.Sprintf("the new token still worked for %s ms", report.Number(measure.Millis(early.Window())))
+	}
+	return ""
 }
 
 // Summary states the median of windows that have all ended, without a full stop. It says that the token "still worked"
