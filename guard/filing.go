@@ -71,7 +71,7 @@ func (g *Guard) filingByName() (issuertext.Filing, error) {
 }
 
 // filingByToken decides how the logout of a token with this iss is filed.
-func (g *Guard) filingByToken(iss string) (issuertext.Filing, error) {
+func (g *Guard) filingByToken(iss string, isVouched bool) (issuertext.Filing, error) {
 	if g.recorded == nil {
 		return issuertext.Filing{}, nil
 	}
@@ -82,12 +82,12 @@ func (g *Guard) filingByToken(iss string) (issuertext.Filing, error) {
 		return issuertext.Filing{}, err
 	}
 
-	facts := issuertext.Logout{Own: g.issuer, HasSeenToken: hasSeenToken, IsOfToken: true, Iss: iss}
+	facts := issuertext.Logout{Own: g.issuer, HasSeenToken: hasSeenToken, IsOfToken: true, Iss: iss, IsVouched: isVouched}
 	return issuertext.File(facts, table)
 }
 
 // readersOf implements hooks.Verifier.Readers.
-func (g *Guard) readersOf(iss string) ([]token.TrustedIssuer, error) {
-	filing, err := g.filingByToken(iss)
+func (g *Guard) readersOf(iss string, isVouched bool) ([]token.TrustedIssuer, error) {
+	filing, err := g.filingByToken(iss, isVouched)
 	return filing.Readers, err
 }

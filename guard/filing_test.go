@@ -137,6 +137,20 @@ func TestTheLogoutRoutesNeedOnlyOneReadAfterTheFirstToken(t *testing.T) {
 	})
 }
 
+func TestLogoutClaimsReachesAnAPIWhoseTokensLackIss(t *testing.T) {
+	withTable(t, token.TrustedIssuer{}, func(t *testing.T, backOffice *guard.Guard, b *tableBackend) {
+		ctx, api := t.Context(), b.startAPI(t, "shop")
+		raw := mint(claims{"sub": "ada", "sid": "phone of ada"})
+		own := guard.Claims{Raw: raw, IssuedAt: time.Now(), ExpiresAt: time.Now().Add(time.Minute)}
+		wantErr(t, api.CheckClaims(ctx, own), nil)
+		wantErr(t, backOffice.CheckClaims(ctx, own), nil)
+		synctest.Wait()
+
+		wantErr(t, backOffice.LogoutClaims(ctx, own), nil)
+		wantErr(t, api.CheckClaims(ctx, own), token.ErrRevoked)
+	})
+}
+
 func TestAReplayEndsTheSessionAtTheTokensApplication(t *testing.T) {
 	withTable(t, token.TrustedIssuer{}, func(t *testing.T, unnamed *guard.Guard, b *tableBackend) {
 		ctx, shop, blog := t.Context(), b.startAPI(t, "shop"), b.startAPI(t, "blog")

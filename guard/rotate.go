@@ -113,7 +113,8 @@ func (g *Guard) endReplayed(ctx context.Context, replayed *token.Verified) error
 		return nil
 	}
 
-	filing, mayMiss := g.filingByToken(issOf(replayed))
+	const isVouched = false
+	filing, mayMiss := g.filingByToken(issOf(replayed), isVouched)
 	req := logout.Request{
 		Revocation: replayed.Session(),
 		Incomplete: mayMiss,

@@ -107,7 +107,8 @@ func (v *Verifier) PlanLogout(req OwnLogout) LogoutPlan {
 // logoutPlanner builds a LogoutPlan from one token after the other.
 type logoutPlanner struct {
 	LogoutPlan
-	verifier *Verifier
+	verifier  *Verifier
+	isVouched bool // The application has verified the token.
 
 	holders   []*Verified // the genuine ones of OwnLogout.Tokens, or else the refresh token
 	succeeded bool        // a token has got what it asked for

@@ -39,7 +39,7 @@ func (p *logoutPlanner) readersOf(t *Verified) []TrustedIssuer {
 	if find == nil {
 		return nil
 	}
-	readers, err := find(strict.ClaimText(t.Claim("iss")))
+	readers, err := find(strict.ClaimText(t.Claim("iss")), p.isVouched)
 	p.Err = cmp.Or(p.Err, err)
 	return readers
 }
@@ -61,7 +61,9 @@ func (v *Verified) expiryFor(readers []TrustedIssuer, expiry time.Time) time.Tim
 
 // recordsFor returns the records that reader needs in addition to step.
 func (v *Verified) recordsFor(reader TrustedIssuer, step LogoutStep) (records []rescind.Revocation) {
-	if session := v.identifier(reader.SessionClaim); session != "" && step.Scope == rescind.ScopeJTI {
+	session := v.identifier(reader.SessionClaim)
+	endsOtherSession := step.Scope == rescind.ScopeSID && reader.Issuer != step.Issuer && session != step.ID
+	if session != "" && (step.Scope == rescind.ScopeJTI || endsOtherSession) {
 		key := rescind.Key{Scope: rescind.ScopeSID, Issuer: reader.Issuer, ID: session}
 		records = append(records, rescind.Revocation{Key: key})
 	}

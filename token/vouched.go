@@ -223,7 +223,7 @@ func (v Vouched) PlanLogout() LogoutPlan {
 		return LogoutPlan{Err: v.err}
 	}
 
-	p := logoutPlanner{verifier: v.token.verifier}
+	p := logoutPlanner{verifier: v.token.verifier, isVouched: true}
 	t, err := p.verifier.admitToLogOut(Inspection{}, v.verify)
 	if err == errSignerRevoked {
 		p.confirmSigner(t)

@@ -43,9 +43,9 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// nil at a member.
 	CheckParentLooksUp atomic.Pointer[func(key rescind.Key) error]
 
-	// Readers returns issuertext.Filing.Readers for the logout of a token with this iss. It is nil except at a guard with
-	// a database.
-	Readers func(iss string) ([]Issuer, error)
+	// Readers returns issuertext.Filing.Readers for the logout of a token with this iss. isVouched means that the
+	// application has verified the token. The function is nil except at a guard with a database.
+	Readers func(iss string, isVouched bool) ([]Issuer, error)
 
 	// HasSeenOtherName reports whether the settings have named a token's user or session, whichever key revokes,
 	// differently from that token's standard claim.

@@ -25,6 +25,9 @@ type Logout struct {
 	// or a session, and Iss is the iss of the first token that the guard has seen.
 	IsOfToken bool
 	Iss       string
+
+	// IsVouched means that the application has verified the logout's token. Replicas that do so too ignore its iss.
+	IsVouched bool
 }
 
 // Filing is what the recorded settings add to a logout, which is always stored under the guard's own name.
@@ -91,7 +94,8 @@ func (l Logout) acceptedRows(table Table) Table {
 	named := table.where(recorded.isNamed)
 	acceptsToken := func(row recorded) bool { return l.HasSeenToken && row.mayAccept(l.Iss) }
 
-	isSettledByToken := l.IsOfToken && l.HasSeenToken
+	mayIgnoreIss := l.IsVouched && !named.has(acceptsToken)
+	isSettledByToken := l.IsOfToken && l.HasSeenToken && !mayIgnoreIss
 	if isSettledByToken || len(l.Own.Audience) > 0 { // With an audience, a shared secret does not imply shared tokens.
 		return named.where(acceptsToken)
 	}

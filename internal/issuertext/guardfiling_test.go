@@ -53,6 +53,11 @@ func TestFile(t *testing.T) {
 		return Logout{Own: own, HasSeenToken: true, Iss: iss}
 	}
 	ofToken := func(iss string) Logout { return Logout{Own: onlySecret, HasSeenToken: true, IsOfToken: true, Iss: iss} }
+	vouched := func(iss string) Logout {
+		logout := ofToken(iss)
+		logout.IsVouched = true
+		return logout
+	}
 
 	for name, c := range map[string]struct {
 		logout          Logout
@@ -88,6 +93,10 @@ func TestFile(t *testing.T) {
 		"a token of one application": {ofToken("shop"), "blog shop", "shop"},
 		"a token without iss":        {ofToken(""), "blog shop", "blog"},
 		"a token of neither":         {ofToken("staff"), "blog shop", ""},
+
+		"claims without iss":        {vouched(""), "shop", "shop"},
+		"claims of one application": {vouched("shop"), "blog shop", "shop"},
+		"claims of neither":         {vouched("staff"), "blog shop", fails},
 
 		"the right name":                {namedScript, "app blog shop", ""},
 		"an alias":                      {namedScript, "shop? store", ""},
