@@ -83,7 +83,8 @@ func (c *Client) Renews(ctx context.Context, at *Replica, t Token, tries int) (b
 			return passes, err
 		}
 
-		// A logout may end all tokens of its second. The checks have taken longer, so the next token may pass.
+		// A logout may end all tokens that are issued in the same second. That second has passed during the checks, so
+		// the next token may pass.
 		hasGivenToken = true
 		t = renewed
 		tries++
