@@ -40,15 +40,21 @@ func (l *memberLog) observe(now time.Duration, members []gossip.Member, largeFle
 	}
 
 	l.counts = fleetCounts{}
+	accountedFor := 0
 	for _, m := range members {
-		switch _, isLogged := l.connected[m.Origin]; {
-		case m.Alive && !isLogged:
+		_, isLogged := l.connected[m.Origin]
+		hasSentHeartbeat := m.Protocol != 0 // Otherwise only other members have reported it, and it has no name.
+		switch {
+		case m.Alive && isLogged:
+			accountedFor++
+		case m.Alive && hasSentHeartbeat:
 			l.logJoined(m)
-		case !m.Alive && isLogged:
+			accountedFor++
+		case isLogged:
 			l.logGone(m.Origin, stateOf(m))
 		}
 	}
-	if len(l.connected) == alive {
+	if len(l.connected) == accountedFor {
 		return
 	}
 	for origin := range l.connected {

@@ -54,16 +54,39 @@ func TestAFirstStartLogsNoWarningAndNoRevocation(t *testing.T) {
 	})
 }
 
-func TestManyMembersAreCountedOnceAMinute(t *testing.T) {
-	var log operatorLog
-	l := memberLog{
+func memberLogInto(log *operatorLog) memberLog {
+	return memberLog{
 		network:   new(network),
-		log:       slog.New(slog.NewTextHandler(&log, nil)),
+		log:       slog.New(slog.NewTextHandler(log, nil)),
 		connected: map[gossip.Origin]string{},
 	}
+}
+
+// A member is alive as soon as another one reports it. It has no name then, and a firewall may keep it away for good.
+func TestAMemberJoinsWithItsOwnHeartbeat(t *testing.T) {
+	var log operatorLog
+	l := memberLogInto(&log)
+	reporter := gossip.Member{Origin: 1, Name: "a", Alive: true, Protocol: 1}
+	reported := gossip.Member{Origin: 2, Name: gossip.Origin(2).String(), Alive: true}
+
+	l.observe(time.Hour, []gossip.Member{reporter, reported}, 0)
+	log.wantLines(t, 1, "a member has joined")
+
+	l.observe(time.Hour, []gossip.Member{reported}, 0)
+	log.wantLines(t, 1, "a member is gone", "member=a", "connected=0")
+
+	reported.Name = "b"
+	reported.Protocol = 1
+	l.observe(time.Hour, []gossip.Member{reported}, 0)
+	log.wantLines(t, 1, "a member has joined", "member=b", "connected=1")
+}
+
+func TestManyMembersAreCountedOnceAMinute(t *testing.T) {
+	var log operatorLog
+	l := memberLogInto(&log)
 	members := make([]gossip.Member, 999)
 	for i := range members {
-		members[i] = gossip.Member{Origin: gossip.Origin(1 + i), Alive: true}
+		members[i] = gossip.Member{Origin: gossip.Origin(1 + i), Alive: true, Protocol: 1}
 	}
 
 	for count := 100; count <= len(members); count++ {
