@@ -171,12 +171,17 @@ func (d *databaseBackend) watchReplicas(ctx context.Context) {
 func (d *databaseBackend) warnOfUnresponsive(replicas []sqllog.Peer) {
 	named := replicas[0]
 	own := d.gossipAddress()
+	cure := cureBetween(own, named.Address)
+	if nats := d.network.nats; nats != nil && !nats.Status().Connected {
+		cure = "restore this replica's connection to NATS; the lines that begin with nats: say why it fails"
+	}
+
 	d.log.Warn("logouts take 400 ms, because some running replicas do not answer this one",
 		"at_least", len(replicas), // Others may not have renewed their registrations yet.
 		"replica", nameAmong(d.state.members(), gossip.Origin(named.Origin)),
 		"address", cmp.Or(named.Address, "none"),
 		"own_address", cmp.Or(own, "none"),
-		"cure", cureBetween(own, named.Address))
+		"cure", cure)
 }
 
 // cureBetween says how to connect two replicas that advertise these addresses. An empty address means no gossip.

@@ -133,6 +133,25 @@ func TestReplicasWithoutACommonTransportWarn(t *testing.T) {
 	}
 }
 
+func TestTheCureForALostNATSIsToRestoreIt(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		server := startNATS(t, freeAddr(t))
+		onlyNATS := func(c *Config) {
+			c.Gossip = nil
+			c.NATS = &NATS{URL: server.ClientURL()}
+		}
+		r := newDatabaseRig(t, 0)
+		log := r.addLogged(onlyNATS)
+		r.add(onlyNATS)
+		r.settle()
+
+		server.Shutdown()
+		r.logOutFor(warnedWithin)
+		log.wantLines(t, 1, slowWarning, "restore this replica's connection to NATS")
+		log.wantLines(t, 0, "common transport")
+	})
+}
+
 func TestAFleetWithoutTransportsOnlyExplainsItsWaits(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		r := newDatabaseRig(t, 0)
