@@ -22,7 +22,7 @@ type link struct {
 	serverID   atomic.Uint32          // see NATS.Server
 	maxPayload atomic.Int64           // the server's message size limit in bytes
 	server     atomic.Pointer[string] // the host:port of the latest connection
-	upSince    atomic.Int64           // Unix nanoseconds; valid only while up is set
+	upSince    atomic.Int64           // when the latest connection came up, in Unix nanoseconds
 	refused    atomic.Bool            // The server has denied access to a subject, and no probe has passed since.
 
 	login         atomic.Pointer[string] // why authentication with the server fails, or nil
@@ -224,7 +224,11 @@ func (n *NATS) problem(_ *nats.Conn, _ *nats.Subscription, err error) {
 	}
 	err = n.explain(err)
 	n.counters.fail(err)
+	upSince := n.link.upSince.Load()
 	n.logLimiter.Do(time.Now(), kindOf(err), func(muted int) {
+		if n.link.upSince.Load() != upSince { // The limiter has held the error back until after a reconnection.
+			return
+		}
 		n.log.Warn("nats: connection error", "error", natsconn.Redact(err.Error()), "muted", muted)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nkeys"
@@ -123,6 +124,26 @@ func TestNATSGuessesNoCauseForARestart(t *testing.T) {
 	fixtures.Eventually(t, "an attempt fails", func() bool { return strings.Contains(log.String(), "connection error") })
 	if text := log.String() + n.Status().LastError; strings.Contains(text, "max_connections") {
 		t.Error(text)
+	}
+}
+
+// The log's rate limit holds the latest error back, so it could follow the line that says that all is well.
+func TestNATSLogsNoOldErrorAfterItHasReconnected(t *testing.T) {
+	t.Parallel()
+	proxy := natstest.NewLink(t, strings.TrimPrefix(startServer(t, "127.0.0.1:0").ClientURL(), "nats://"))
+	log := new(lockedBuffer)
+	n := startNATS(t, proxy.Addr(), 1, func(c *NATSConfig) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) })
+	awaitFirstProbe(t, n)
+
+	proxy.Break()
+	fixtures.Eventually(t, "several attempts fail", func() bool { return n.Status().Errors > 3 })
+	proxy.Restore()
+	awaitReconnection(t, n)
+
+	before := len(log.String())
+	n.logLimiter.Flush(time.Now().Add(time.Hour))
+	if late := log.String()[before:]; strings.Contains(late, "connection error") {
+		t.Error(late)
 	}
 }
 
