@@ -507,8 +507,8 @@ type Staleness = engine.Staleness
 //		UsesLeases bool
 //		Guaranteed bool
 //
-//		// Unresponsive counts the replicas that keep their registration in the database, but have not answered this node for
-//		// 40 s. While there is one, each logout at this node takes 400 ms.
+//		// Unresponsive counts the replicas that keep their registration in the database, but have not answered this
+//		// node for 40 s. While there is one, each logout at this node takes 400 ms.
 //		Unresponsive int
 //
 //		InMemory    bool      // Config.Memory is set

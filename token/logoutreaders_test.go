@@ -82,9 +82,9 @@ func TestALogoutEndsTheSessionThatAReaderWouldEnd(t *testing.T) {
 		reader token.TrustedIssuer
 		want   []string
 	}{
-		"another claim":               {token.TrustedIssuer{Issuer: "shop", SessionClaim: "device"}, []string{"phone", "tab"}},
-		"the same claim":              {token.TrustedIssuer{Issuer: "shop", SessionClaim: "sid"}, []string{"tab"}},
-		"the verifier's former claim": {token.TrustedIssuer{Issuer: "app", SessionClaim: "device"}, nil},
+		"another claim":  {token.TrustedIssuer{Issuer: "shop", SessionClaim: "device"}, []string{"phone", "tab"}},
+		"the same claim": {token.TrustedIssuer{Issuer: "shop", SessionClaim: "sid"}, []string{"tab"}},
+		"a former claim": {token.TrustedIssuer{Issuer: "app", SessionClaim: "device"}, nil},
 	} {
 		hooks.Of(v).Readers = func(string, bool) ([]token.TrustedIssuer, error) {
 			return []token.TrustedIssuer{c.reader}, nil

@@ -74,8 +74,8 @@ func writeLine(w http.ResponseWriter, line string) {
 	fmt.Fprintln(w, line)
 }
 
-// awaitAllNodes makes ack=all the default of a logout. Nodes with disks otherwise wait only for a majority, and the next
-// request could pass at one of the others.
+// awaitAllNodes makes ack=all the default of a logout. Nodes with disks otherwise wait only for a majority, and the
+// next request could pass at one of the others.
 func awaitAllNodes(logout http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if query := r.URL.Query(); !query.Has("ack") {

@@ -65,7 +65,8 @@ func TestDevServesTheRoutesOfTheReadme(t *testing.T) {
 			t.Errorf("the login of a user with %d bytes gets %d: %s", len(user), status, body)
 		}
 	}
-	if status, _ := request(t, http.MethodGet, "http://"+d.addrs[0]+"/logout", bob); status != http.StatusMethodNotAllowed {
+	logoutURL := "http://" + d.addrs[0] + "/logout"
+	if status, _ := request(t, http.MethodGet, logoutURL, bob); status != http.StatusMethodNotAllowed {
 		t.Errorf("GET /logout gets %d", status)
 	}
 }
