@@ -21,7 +21,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 
@@ -112,7 +112,7 @@ func TestEveryMetricExists(t *testing.T) {
 				return nil
 			}
 			for _, m := range v.LabelMatchers {
-				if m.Name != labels.MetricName && !have[m.Name] {
+				if m.Name != model.MetricNameLabel && !have[m.Name] {
 					t.Errorf("%s: %s has no label %s", where, v.Name, m.Name)
 				}
 			}
