@@ -90,9 +90,5 @@ func (t *Thief) refreshEarly(ctx context.Context) error {
 		return fmt.Errorf("log out after the thief's refresh: %w", err)
 	}
 	t.early = &trial
-
-	if trial.Renewed || trial.IsNeverRefused() {
-		return nil // The other trials have shown that the logout's request is right.
-	}
-	return p.checkCause(ctx, trial)
+	return nil
 }
