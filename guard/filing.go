@@ -8,7 +8,6 @@ import (
 	"errors"
 	"slices"
 
-	"rescind"
 	"rescind/internal/issuertext"
 	"rescind/internal/logout"
 	"rescind/token"
@@ -17,7 +16,7 @@ import (
 // revokeByName carries out a request that names a user or a session.
 func (g *Guard) revokeByName(ctx context.Context, req logout.Request) error {
 	filing, mayMiss := g.filingByName()
-	if _, wouldCross := errors.AsType[*rescind.InvalidError](mayMiss); wouldCross {
+	if errors.Is(mayMiss, issuertext.ErrWouldCross) {
 		return mayMiss
 	}
 

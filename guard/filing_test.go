@@ -198,6 +198,11 @@ func TestAScriptSparesAnApplicationThatHadTheDefaultName(t *testing.T) {
 		wantText(t, script.LogoutSession(ctx, "phone of ada"), "guard.Config.Issuer.Issuer")
 		wantErr(t, errOf(shop.Check(ctx, ada)), nil)
 
+		// Package sessions takes an InvalidError to mean that the logout is stored.
+		if _, isInvalid := errors.AsType[*rescind.InvalidError](script.LogoutUser(ctx, "ada")); isInvalid {
+			t.Error("the refusal is an InvalidError")
+		}
+
 		wantText(t, script.Reinstate(ctx, "eve"), "guard.Config.Issuer.Issuer")
 		wantErr(t, errOf(shop.Check(ctx, ofShop("eve"))), token.ErrSuspended)
 	})

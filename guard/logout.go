@@ -125,7 +125,8 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 //   - The guard has seen refresh tokens that lack the claim, and cannot tell which are the user's. Reinstate is exempt.
 //   - The guard cannot tell under which issuer's name the replicas of its database look the user up.
 //
-// A guard without an issuer's name stores nothing if its record would also apply to a second named application.
+// A guard without an issuer's name stores nothing, and returns an error, if it shares its secret with a named
+// application while an application with another secret has the name or alias "app".
 //
 // These three methods use the administrators' reserve, so they work on a full list.
 func (g *Guard) LogoutUser(ctx context.Context, user string) error {

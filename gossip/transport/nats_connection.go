@@ -22,7 +22,7 @@ type link struct {
 	serverID   atomic.Uint32          // see NATS.Server
 	maxPayload atomic.Int64           // the server's message size limit in bytes
 	server     atomic.Pointer[string] // the host:port of the latest connection
-	upSince    atomic.Int64           // when the latest connection came up, in Unix nanoseconds
+	upSince    atomic.Int64           // when the connection last came up or recovered, in Unix nanoseconds
 	refused    atomic.Bool            // The server has denied access to a subject, and no probe has passed since.
 
 	login         atomic.Pointer[string] // why authentication with the server fails, or nil

@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/guard/internal/host"
 	"rescind/internal/hooks"
+	"rescind/internal/issuertext"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
 	"rescind/internal/retry"
@@ -58,7 +59,7 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	}
 
 	filing, mayMiss := m.host.Filing()
-	if _, wouldCross := errors.AsType[*rescind.InvalidError](mayMiss); wouldCross {
+	if errors.Is(mayMiss, issuertext.ErrWouldCross) {
 		return mayMiss
 	}
 

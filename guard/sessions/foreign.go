@@ -56,7 +56,8 @@ func (m *Manager) checkNoneLeft(ctx context.Context, user string) error {
 	}
 
 	filing, err := m.host.Filing()
-	isLeft := func(row sessionstore.Row) bool { return slices.Contains(filing.AlsoUnder, row.Issuer) }
+	names := slices.Concat(filing.AlsoUnder, filing.LiftUnder)
+	isLeft := func(row sessionstore.Row) bool { return slices.Contains(names, row.Issuer) }
 	if slices.ContainsFunc(rows, isLeft) {
 		return errRowsLeft
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"rescind"
 	"rescind/guard"
 	"rescind/guard/internal/host"
 	"rescind/guard/sessions"
@@ -25,10 +24,9 @@ func TestForceRefreshStoresNothingThatWouldReachASecondApplication(t *testing.T)
 		})
 		tokens := shop.login("ada")
 
-		wouldCross := &rescind.InvalidError{Field: "guard.Config.Issuer.Issuer"}
 		script := appOn(t, shop.node, sessions.Config{})
-		script.fileBy(issuertext.Filing{}, wouldCross)
-		wantIs(t, script.ForceRefresh(t.Context(), "ada"), wouldCross)
+		script.fileBy(issuertext.Filing{}, issuertext.ErrWouldCross)
+		wantIs(t, script.ForceRefresh(t.Context(), "ada"), issuertext.ErrWouldCross)
 		wantNil(t, shop.check(tokens))
 	})
 }
@@ -42,10 +40,14 @@ func TestForgetReportsTheRowsThatAScriptLeaves(t *testing.T) {
 		wantNil(t, other.Forget(t.Context(), "ada")) // The rows are those of a separate application.
 
 		script := appOn(t, shop.node, sessions.Config{})
-		script.fileBy(issuertext.Filing{AlsoUnder: []string{"shop"}}, nil)
-		wantNil(t, script.Forget(t.Context(), "bob"))
-		if err := script.Forget(t.Context(), "ada"); !strings.Contains(fmt.Sprint(err), "guard.Config.Issuer.Issuer") {
-			t.Errorf("got the error %v, want one that names the setting", err)
+		ofShop := issuertext.Filing{AlsoUnder: []string{"shop"}}
+		ofRenamedShop := issuertext.Filing{AlsoUnder: []string{"store"}, LiftUnder: []string{"shop"}}
+		for _, filing := range []issuertext.Filing{ofShop, ofRenamedShop} {
+			script.fileBy(filing, nil)
+			wantNil(t, script.Forget(t.Context(), "bob"))
+			if err := script.Forget(t.Context(), "ada"); !strings.Contains(fmt.Sprint(err), "guard.Config.Issuer.Issuer") {
+				t.Errorf("with %+v, got the error %v, want one that names the setting", filing, err)
+			}
 		}
 	})
 }

@@ -4,15 +4,18 @@ package issuertext
 // API's settings, so the recorded settings add to its own.
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"rescind"
 	"rescind/internal/problem"
 	"rescind/internal/recordfmt"
 	"rescind/token"
 )
+
+// ErrWouldCross is the one error of File after which the caller must store nothing.
+var ErrWouldCross = errors.New("nothing is stored, because the record would also apply to another application")
 
 // Logout holds the facts on which the filing of a logout, a suspension or a reinstatement depends.
 type Logout struct {
@@ -54,8 +57,8 @@ type Filing struct {
 //	has a confirmed name              nothing
 //
 // A guard with a name thus never files under the name of a second application. A guard without a name would do so if a
-// second application has the default name as its name or alias. For a logout that names a user or a session, the error
-// is then a *rescind.InvalidError, and the caller must store nothing.
+// second application has the default name as its name or alias. If that application has another secret, and the guard's
+// own application has seen a token, a logout that names a user or a session gets ErrWouldCross.
 func File(l Logout, table Table) (Filing, error) {
 	isConfirmed := l.HasSeenToken || table.has(l.isConfirmedBy)
 	others := table.where(func(row recorded) bool { return row.Issuer != l.Own.Issuer })
@@ -68,11 +71,12 @@ func File(l Logout, table Table) (Filing, error) {
 		targets = others
 	}
 
+	crossed := l.crossedRows(table, targets)
 	switch {
 	case !targets.isOneApplication():
 		return Filing{}, l.errMayMiss("several applications have this secret", targets)
-	case !l.IsOfToken && targets.has(recorded.isProven) && table.has(l.wouldCrossTo):
-		return Filing{}, l.errWouldCross(table.where(l.wouldCrossTo))
+	case !l.IsOfToken && targets.has(recorded.isProven) && len(crossed) > 0:
+		return Filing{}, l.errWouldCross(crossed)
 	case len(targets) > 0, l.HasSeenToken:
 	case table.has(l.isInDoubtOf), !isConfirmed && !l.isUnrivalled(table):
 		return Filing{}, l.errMayMiss("this program has seen no token, and the replicas use other names", others)
@@ -141,11 +145,14 @@ func (l Logout) isAliasOf(row recorded) bool {
 	return !isUnnamed(l.Own) && row.lists(l.Own.Issuer) && row.secret != otherSecret
 }
 
-// wouldCrossTo reports whether row belongs to a named application with another secret, which would find the records of
-// a guard without a name.
-func (l Logout) wouldCrossTo(row recorded) bool {
-	isOtherApplication := row.isNamed() && row.secret == otherSecret
-	return isUnnamed(l.Own) && isOtherApplication && row.lists(l.Own.Issuer)
+// crossedRows returns the named applications with another secret that would find the records of a guard without a name.
+// It leaves out the former names of targets, whose rows may have a former secret.
+func (l Logout) crossedRows(table, targets Table) Table {
+	return table.where(func(row recorded) bool {
+		isFormerName := targets.has(func(target recorded) bool { return target.lists(row.Issuer) })
+		isOtherApplication := row.isNamed() && row.secret == otherSecret && !isFormerName
+		return isUnnamed(l.Own) && isOtherApplication && row.lists(l.Own.Issuer)
+	})
 }
 
 // isLookedUpBy reports whether row's writer looks the token up under the guard's name. A guard without a name also
@@ -180,10 +187,6 @@ func (l Logout) errMayMiss(cause string, rows Table) error {
 }
 
 func (l Logout) errWouldCross(rows Table) error {
-	return &rescind.InvalidError{
-		Field: "guard.Config.Issuer.Issuer",
-		Problem: fmt.Sprintf("is empty, so nothing is stored: a record under the default name %q would also apply to "+
-			"the users of %q, which has another secret; set the field to the application's value",
-			l.Own.Issuer, rows.names()),
-	}
+	return fmt.Errorf("%w: %q has another secret, and looks users up under the default name %q; set "+
+		"guard.Config.Issuer.Issuer to your application's value", ErrWouldCross, rows.names(), l.Own.Issuer)
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"rescind"
 	"rescind/internal/issuerrow"
 	"rescind/token"
 )
@@ -29,6 +28,7 @@ var knownRows = map[string]issuerrow.Row{
 	"blog?":         {Issuer: "blog", Fingerprints: 1, Claims: `{"tentative":true}`},
 	"foreign-blog?": {Issuer: "blog", Fingerprints: 2, Claims: `{"tentative":true}`},
 	"former-app":    {Issuer: "wiki", Fingerprints: 2, Claims: `{"aliases":["app"]}`},
+	"renamed-wiki":  {Issuer: "docs", Fingerprints: 1, Claims: `{"aliases":["app","wiki"]}`},
 	"provider":      {Issuer: "provider", Claims: `{}`},
 	"damaged":       {Issuer: "damaged", Fingerprints: 1, Claims: `{`},
 }
@@ -137,12 +137,12 @@ func TestFileKeepsTheDefaultNameFromASecondApplication(t *testing.T) {
 		"a named script":                  {logout: namedScript, rows: "former-app shop"},
 		"the logout of a token":           {logout: ofToken, rows: "former-app shop"},
 		"an unnamed API and its script":   {logout: unnamedAPI, rows: "app former-app shop?"},
+		"a former name and secret":        {logout: script, rows: "former-app renamed-wiki"},
 		"a row with the former secret":    {logout: script, rows: "foreign-app shop"},
 		"an application without an alias": {logout: script, rows: "blog foreign-shop"},
 	} {
 		_, err := File(c.logout, tableWith(c.rows))
-		_, isRefused := errors.AsType[*rescind.InvalidError](err)
-		if isRefused != c.isRefused {
+		if errors.Is(err, ErrWouldCross) != c.isRefused {
 			t.Errorf("%s: the error is %v", name, err)
 		}
 	}

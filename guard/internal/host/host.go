@@ -35,8 +35,8 @@ type Host struct {
 	// CheckUser returns an error if the application has passed a token or a wrongly formatted value in place of a user.
 	CheckUser func(user string) error
 
-	// Filing says how a logout that names a user is filed. It may read the database. After a
-	// *rescind.InvalidError, the caller must store nothing.
+	// Filing says how a logout that names a user is filed. It may read the database. After
+	// issuertext.ErrWouldCross, the caller must store nothing.
 	Filing func() (issuertext.Filing, error)
 
 	mu       sync.Mutex // mu guards the fields below, and orders Go before Close.
