@@ -133,7 +133,8 @@ func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 	ctx, cancel := l.whileOpen(ctx)
 	defer cancel()
 
-	err := l.reading.do(ctx, func() error {
+	// Only Close prevents this step. Even if ctx has ended already, the list may hold records that the log lacks.
+	err := l.reading.do(l.closed, func() error {
 		l.reader.merge = list.Merge
 		l.reader.isFollowing = true
 		return nil

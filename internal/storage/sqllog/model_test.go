@@ -108,6 +108,7 @@ type node struct {
 	onNews func([]rescind.Record)
 
 	blocksRenewals bool // Each renewal times out, as behind a lock.
+	followsLate    bool // Follow begins only when the replica leaves.
 
 	skipped  atomic.Int64 // The steady clock has jumped this far, as it does over a freeze.
 	wallLead atomic.Int64 // The wall clock is this far ahead.
@@ -285,7 +286,12 @@ func (w *world) tryStart(keys int, beforeLoad ...func(*node)) (*node, error) {
 	w.t.Cleanup(n.stop)
 	err := n.Load(w.t.Context(), rescind.MillisOf(time.Now()), n.set.Join)
 	if err == nil {
-		following.Go(func() { n.Follow(running, n, func() { signal(n.hasRead) }) })
+		following.Go(func() {
+			if n.followsLate {
+				<-running.Done()
+			}
+			n.Follow(running, n, func() { signal(n.hasRead) })
+		})
 	}
 	return n, err
 }

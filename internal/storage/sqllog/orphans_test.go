@@ -114,6 +114,20 @@ func TestStoppingReplicaStoresOrphansOrWarns(t *testing.T) {
 	}
 }
 
+func TestReplicaThatStopsBeforeItFollowsStoresOrphans(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n, err := w.tryStart(1, func(n *node) { n.followsLate = true })
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		orphans := records(0, 1)
+		n.receive(orphans)
+		n.leave()
+		w.wantStored(orphans)
+	})
+}
+
 func TestStoppingReplicaWritesLostRowsBack(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
