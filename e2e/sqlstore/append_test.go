@@ -54,6 +54,8 @@ func competeForLog(t *testing.T, replicas ...replica) (stop func() []string) {
 	}
 }
 
+func isAppend(statement string) bool { return strings.Contains(statement, "rescind_log (cluster, seq") }
+
 // distantPool returns a pool with a round trip of 60 ms, and the number of its attempts to append.
 func distantPool(t *testing.T, d *sqltest.Database) (*sql.DB, *atomic.Int64) {
 	link := must(netfault.NewLink(netfault.Config{To: d.Server.Addr, Delay: 30 * time.Millisecond}))(t)
@@ -62,7 +64,7 @@ func distantPool(t *testing.T, d *sqltest.Database) (*sql.DB, *atomic.Int64) {
 
 	inserts := new(atomic.Int64)
 	db, _ := split(t, far, d, func(statement string) bool {
-		if strings.Contains(statement, "rescind_log (cluster, seq") {
+		if isAppend(statement) {
 			inserts.Add(1)
 		}
 		return false
@@ -151,6 +153,35 @@ func testLostRace(t *testing.T, d *sqltest.Database) {
 		t.Error("the replica has lost no race")
 	}
 	wantNoGap(t, d)
+}
+
+func TestFirstAppendLocksNoGap(t *testing.T) {
+	t.Parallel()
+	testFirstAppend(t, sqltest.New(t, sqltest.MariaDB))
+}
+
+// Replicas that start together all find the log empty. If their appends locked its gap, each would wait for the others.
+// The test repeats a replica's first append in a transaction, which keeps the locks, and then inserts into that gap.
+func testFirstAppend(t *testing.T, d *sqltest.Database) {
+	var first atomic.Pointer[string]
+	db, _ := split(t, d, d, func(statement string) bool {
+		if isAppend(statement) {
+			first.CompareAndSwap(nil, &statement)
+		}
+		return false
+	})
+	r := must(tryOpen(t, db))(t)
+	r.revoke(t, "ended")
+	r.Close()
+	admin(t, d, "TRUNCATE rescind_log")
+
+	locks := must(poolOf(t, d.URL()).BeginTx(t.Context(), nil))(t)
+	defer locks.Rollback()
+	result := must(locks.Exec(*first.Load()))(t)
+	if rows := must(result.RowsAffected())(t); rows != 1 {
+		t.Fatalf("the append has inserted %d rows", rows)
+	}
+	admin(t, d, "SET innodb_lock_wait_timeout = 1; INSERT INTO rescind_log VALUES ('second', 1, 1, '')")
 }
 
 func wantNoDeadlock(t *testing.T, d *sqltest.Database) {

@@ -36,9 +36,11 @@ var mysql = map[statement]string{
 	// The row that was the last one must still exist. After a compaction or a restore, the next number may be free
 	// without being the log's end. Finding that row locks no gap.
 	appendRow: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, $5 + 1, $2, $3
-		FROM rescind_clusters AS own
-		LEFT JOIN rescind_log AS previous ON $5 > 0 AND previous.cluster = $1 AND previous.seq = $5
-		WHERE own.cluster = $1 AND own.key_check = $4 AND (previous.seq IS NOT NULL OR $5 = 0) AND ` + sqldb.MySQLCommits,
+		FROM rescind_clusters AS own JOIN rescind_log AS previous ON previous.cluster = $1 AND previous.seq = $5
+		WHERE own.cluster = $1 AND own.key_check = $4 AND ` + sqldb.MySQLCommits,
+	// This insert must not read the log. Looking for a missing row locks the gap, and two such inserts would deadlock.
+	appendFirst: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, 1, $2, $3
+		FROM rescind_clusters WHERE cluster = $1 AND key_check = $4 AND ` + sqldb.MySQLCommits,
 	// This insert locks the gap at the log's end. Two of them would deadlock, so each first locks the cluster's row. The
 	// server must read that row before the log, because the subquery depends on it.
 	//

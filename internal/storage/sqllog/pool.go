@@ -83,9 +83,14 @@ func (p pool) appendInMySQL(ctx context.Context, args []any) (int64, error) {
 		return 0, err
 	}
 
+	attempt, attemptArgs := appendFirst, args
+	if last > 0 {
+		attempt, attemptArgs = appendRow, append(args, last)
+	}
+
 	release := p.turns.take(ctx, appendRow)
 	defer release()
-	changed, err := p.Exec(ctx, appendRow.sql(), append(args, last)...)
+	changed, err := p.Exec(ctx, attempt.sql(), attemptArgs...)
 	if errors.Is(err, sqldb.ErrConflict) {
 		return p.Exec(ctx, appendInTurn.sql(), args...)
 	}

@@ -26,6 +26,7 @@ const (
 	// Like a conflict, an append changes no row unless the cluster's row has the given key check.
 
 	appendRow    // id, data, key check; inserts at the highest number plus one, or conflicts
+	appendFirst  // the same, for an empty log; only MySQL needs this
 	appendInTurn // the same, but waits for other appends; only MySQL needs this
 	readRows     // from -> number, id, data; at most one step, in order; the row numbered from has no data
 	lastRow      // -> the highest number, or 0; only MySQL needs this
