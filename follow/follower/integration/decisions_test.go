@@ -50,39 +50,69 @@ func inBothOrders(t *testing.T, test func(t *testing.T, suspendFirst bool)) {
 	}
 }
 
-// freezer carries one connection to a parent. While it is frozen, the follower's bytes wait as they would in the socket
-// of a frozen process. Unlike with a netfault.Link, they still arrive after the follower has lost the connection.
+// freezer carries a follower's connections to a parent. While it is frozen, the follower's bytes wait as they would in
+// the socket of a frozen process. Unlike with a netfault.Link, they still arrive after the follower has lost the
+// connection.
 type freezer struct {
-	listener  net.Listener
-	near, far net.Conn
-
 	mu       sync.Mutex
+	far      net.Conn // This is the latest connection to the parent.
 	frozen   bool
 	buffered []byte
 }
 
-// followThrough opens a follower whose connections go through the returned link, and whose first one also goes through
-// the returned freezer.
+// followThrough opens a follower whose connections go through the returned link, and then through the returned freezer.
 func followThrough(
 	t *testing.T, parent string, change func(*follower.Config),
 ) (*follower.Node, *netfault.Link, *freezer) {
-	f := &freezer{listener: must(net.Listen("tcp", "127.0.0.1:0")), far: must(net.Dial("tcp", parent))}
+	f := new(freezer)
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	var carrying sync.WaitGroup
-	t.Cleanup(func() { f.listener.Close(); f.far.Close(); carrying.Wait() })
-	carrying.Go(func() {
-		var err error
-		if f.near, err = f.listener.Accept(); err != nil {
-			return
-		}
-		carrying.Go(func() {
-			io.Copy(f.near, f.far)
-			io.Copy(io.Discard, f.far)
-			f.near.Close()
-		})
-		io.Copy(f, f.near)
+	t.Cleanup(func() {
+		listener.Close()
+		carrying.Wait()
 	})
-	link := balancer(t, f.listener.Addr().String())
+	carrying.Go(func() {
+		for { // On a busy machine, a handshake can time out, and the follower then connects again.
+			near, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			carrying.Go(func() { f.carry(t.Context(), near, parent) })
+		}
+	})
+	link := balancer(t, listener.Addr().String())
 	return open(t, change, link.Addr()), link, f
+}
+
+// carry joins near to the parent, until ctx ends or the parent closes the connection.
+func (f *freezer) carry(ctx context.Context, near net.Conn, parent string) {
+	defer near.Close()
+	far, err := f.dial(parent)
+	if err != nil {
+		return
+	}
+	context.AfterFunc(ctx, func() { far.Close() })
+
+	var sending sync.WaitGroup
+	sending.Go(func() { io.Copy(f, near) })
+	io.Copy(near, far)
+	io.Copy(io.Discard, far)
+	near.Close()
+	sending.Wait()
+}
+
+// dial makes a new connection the latest one. It fails while bytes wait for the old one.
+func (f *freezer) dial(parent string) (net.Conn, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.frozen {
+		return nil, errors.New("the parent is frozen")
+	}
+	far, err := net.Dial("tcp", parent)
+	if err == nil {
+		f.far = far
+	}
+	return far, err
 }
 
 func (f *freezer) Write(b []byte) (int, error) {
@@ -232,30 +262,47 @@ func TestDecisionFollowsAnUnseenOne(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inBothOrders(t, func(t *testing.T, suspendFirst bool) {
-				var wall clock
-				member := loneMember(t, func(c *cluster.Config) { c.Now = wall.now })
-				link := balancer(t, member.FollowAddr())
-				pod := open(t, clockOffBy(c.follower), link.Addr())
-				link.Back.Set(netfault.Hold)
-				wall.advance(c.otherMember)
-				must(decide(patient(t), member, suspendFirst))
-				wall.advance(-c.otherMember)
-				before := link.There.Bytes()
-				var deciding sync.WaitGroup
-				deciding.Go(func() {
-					if receipt, err := decide(patient(t), pod, !suspendFirst); err != nil || len(receipt.Warnings) > 0 {
-						t.Errorf("warnings %q, %v", receipt.Warnings, err)
-					}
+				fixtures.Eventually(t, "the member answers promptly", func() bool {
+					return tryAfterUnseenDecision(t, c.follower, c.otherMember, suspendFirst)
 				})
-				fixtures.Eventually(t, "the follower sends", func() bool { return link.There.Bytes() > before })
-				link.Restore()
-				deciding.Wait()
-				if isSuspended(member) == suspendFirst {
-					t.Error("the earlier decision has won")
-				}
 			})
 		})
 	}
+}
+
+// tryAfterUnseenDecision returns false, and judges nothing, if the member's answer takes a second. The follower then
+// cannot tell which decision came first, and rightly lets the member's stand.
+func tryAfterUnseenDecision(t *testing.T, followerOff, memberOff time.Duration, suspendFirst bool) (isJudged bool) {
+	var wall clock
+	member := loneMember(t, func(c *cluster.Config) { c.Now = wall.now })
+	link := balancer(t, member.FollowAddr())
+	pod := open(t, clockOffBy(followerOff), link.Addr())
+
+	link.Back.Set(netfault.Hold)
+	began := time.Now()
+	wall.advance(memberOff)
+	must(decide(patient(t), member, suspendFirst))
+	wall.advance(-memberOff)
+
+	before := link.There.Bytes()
+	var receipt rescind.Receipt
+	var err error
+	var deciding sync.WaitGroup
+	deciding.Go(func() { receipt, err = decide(patient(t), pod, !suspendFirst) })
+	fixtures.Eventually(t, "the follower sends", func() bool { return link.There.Bytes() > before })
+	link.Restore()
+	deciding.Wait()
+	if time.Since(began) >= time.Second {
+		return false
+	}
+
+	if err != nil || len(receipt.Warnings) > 0 {
+		t.Errorf("warnings %q, %v", receipt.Warnings, err)
+	}
+	if isSuspended(member) == suspendFirst {
+		t.Error("the earlier decision has won")
+	}
+	return true
 }
 
 // A failed call may leave its request behind. The next decision wins even if the follower's clock was set back.

@@ -49,11 +49,13 @@ func (r *Recording) Dated(t rescind.Token) rescind.Token {
 	return t
 }
 
-// Consume repeats a use for as long as it is undecided, which it is while a follower waits for the legacy key.
+// Consume repeats a use for as long as it is undecided, which it is while a follower waits for the legacy key or
+// connects again.
 func (r *Recording) Consume(t testing.TB, n Node, id string, mode rescind.Mode) (err error) {
 	fixtures.Eventually(t, "a use is decided", func() bool {
 		err = n.Consume(fixtures.PatientContext(t), r.Dated(rescind.Token{Issuer: Issuer, ID: id}), mode)
-		return !errors.Is(err, rescind.ErrUndecided) && !errors.Is(err, rescind.ErrNotReady)
+		isAway := errors.Is(err, rescind.ErrNotReady) || errors.Is(err, rescind.ErrUnavailable)
+		return !isAway && !errors.Is(err, rescind.ErrUndecided)
 	})
 	return err
 }
