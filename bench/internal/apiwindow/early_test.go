@@ -124,6 +124,9 @@ func TestAThiefWhoRefreshesBeforeTheLogout(t *testing.T) {
 			if hasWarning := strings.HasPrefix(r.Conclusion, escapes); err != nil || hasWarning == (test.want == isStopped) {
 				t.Errorf("the error is %v, and the verdict is %q", err, r.Conclusion)
 			}
+			if isQualified := strings.Contains(r.Text(), "access token alone"); isQualified == (test.want == isStopped) {
+				t.Errorf("the table's title does not fit the verdict:\n%s", r.Text())
+			}
 		})
 	}
 

@@ -105,7 +105,7 @@ func percentile(d report.Distribution, share float64) float64 {
 
 func (t *Thief) table(slowest report.Distribution, trials Trials) report.Table {
 	table := report.Table{
-		Title:   "The window in ms, from a logout's request until the token is refused",
+		Title:   t.tableTitle(trials),
 		Columns: []string{"", "median", "p99", "max", "never refused"},
 	}
 	rows := t.byReplica(trials)
@@ -124,6 +124,17 @@ func (t *Thief) table(slowest report.Distribution, trials Trials) report.Table {
 		table.Row(d.Name, cell(d, 0.5), cell(d, 0.99), cell(d, 1), d.Lost)
 	}
 	return table
+}
+
+// tableTitle says what the table's times are, so that a reader does not take a short one for an all-clear.
+func (t *Thief) tableTitle(trials Trials) string {
+	switch {
+	case trials.count(Trial.isRenewed) > 0 || t.describeEarlyAccess(trials) != "":
+		return "The window in ms of the login's access token alone; a refresh keeps the thief in for longer"
+	case t.client.HasOneURL():
+		return "The window in ms, from a logout's request until the last check that passed"
+	}
+	return "The window in ms, from a logout's request until the token is refused"
 }
 
 func cell(d report.Distribution, share float64) string {

@@ -183,6 +183,7 @@ func TestBehindABalancerTheWindowEndsAtTheLastAcceptance(t *testing.T) {
 		r := mustMeasure(t, apitest.Serve(t, new(apitest.API).Replica(0)), fewLogouts)
 		expectWindow(t, r, 0, 0)
 		expectText(t, r.Conclusion, "never passed after its logout's answer. This URL refused it within")
+		expectText(t, r.Text(), "until the last check that passed")
 	})
 }
 

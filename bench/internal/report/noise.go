@@ -86,7 +86,7 @@ func (r *Result) disturbances(after pressure) (why []string) {
 		if isKnown && percent > busyPercent {
 			r.Busy = true
 			why = append(why, fmt.Sprintf("The machine was busy: other work took %.0f %% of the processors' time, "+
-				"so the times are unreliable and bench publish refuses this run.", percent))
+				"so the times are unreliable.", percent))
 		}
 		if stolen > noisySteal {
 			why = append(why, fmt.Sprintf("The hypervisor gave %.0f %% of the processors' time to others meanwhile "+
