@@ -184,6 +184,35 @@ func testFirstAppend(t *testing.T, d *sqltest.Database) {
 	admin(t, d, "SET innodb_lock_wait_timeout = 1; INSERT INTO rescind_log VALUES ('second', 1, 1, '')")
 }
 
+// Empty lists share one gap, which an append in turn locks. If it inserted there, it would deadlock with the same append
+// of another list.
+func TestAppendInTurnLeavesAnEmptyLogAlone(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.MariaDB)
+	other := poolOf(t, d.URL())
+	db, proxy := split(t, d, d, nothing)
+	loser := must(tryOpen(t, db))(t)
+
+	var inTurn atomic.Pointer[string]
+	proxy.use(func(statement string) bool {
+		switch {
+		case strings.Contains(statement, "AS previous"):
+			_, _ = other.Exec(statement)
+		case isAppend(statement):
+			inTurn.Store(&statement)
+		}
+		return false
+	})
+	loser.revoke(t, "ended")
+	loser.Close()
+	admin(t, d, "TRUNCATE rescind_log")
+
+	result := must(other.Exec(*inTurn.Load()))(t)
+	if rows := must(result.RowsAffected())(t); rows != 0 {
+		t.Errorf("the append has inserted %d rows", rows)
+	}
+}
+
 func wantNoDeadlock(t *testing.T, d *sqltest.Database) {
 	t.Helper()
 	deadlocks := admin(t, d, "SELECT count FROM information_schema.innodb_metrics WHERE name = 'lock_deadlocks'")

@@ -42,15 +42,16 @@ var mysql = map[statement]string{
 	appendFirst: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, 1, $2, $3
 		FROM rescind_clusters WHERE cluster = $1 AND key_check = $4 AND ` + sqldb.MySQLCommits,
 	// This insert locks the gap at the log's end. Two of them would deadlock, so each first locks the cluster's row. The
-	// server must read that row before the log, because the subquery depends on it.
+	// server must read that row before the log, because the subquery depends on it. The insert skips an empty log, whose
+	// gap may be another list's too.
 	//
 	// MySQLCommits must stay in the outer query. MariaDB does not treat a subquery that reads a variable as a constant,
 	// and would read the whole log. A scan from a recent number is no alternative, because it locks a row of the next
 	// list.
 	appendInTurn: `INSERT INTO rescind_log (cluster, seq, id, data)
-		SELECT $1, (SELECT COALESCE(MAX(seq), 0) + 1 FROM rescind_log WHERE cluster = own.cluster), $2, $3
+		SELECT $1, (SELECT MAX(seq) + 1 FROM rescind_log WHERE cluster = own.cluster) AS next_seq, $2, $3
 		FROM rescind_clusters AS own WHERE own.cluster = $1 AND own.key_check = $4 AND ` + sqldb.MySQLCommits + `
-		FOR UPDATE`,
+		HAVING next_seq IS NOT NULL FOR UPDATE`,
 	readRows: `SELECT seq, id, CASE WHEN seq > $2 THEN data END FROM rescind_log
 		WHERE cluster = $1 AND seq >= $2 AND ` + sqldb.MySQLIsPrimary + ` ORDER BY seq LIMIT ` + stepText,
 	firstRow: `SELECT COALESCE(MIN(seq), 0) FROM rescind_log WHERE cluster = $1 HAVING ` + sqldb.MySQLIsPrimary,

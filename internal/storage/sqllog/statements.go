@@ -27,7 +27,7 @@ const (
 
 	appendRow    // id, data, key check; inserts at the highest number plus one, or conflicts
 	appendFirst  // the same, for an empty log; only MySQL needs this
-	appendInTurn // the same, but waits for other appends; only MySQL needs this
+	appendInTurn // the same, for a log with rows; waits for other appends; only MySQL needs this
 	readRows     // from -> number, id, data; at most one step, in order; the row numbered from has no data
 	lastRow      // -> the highest number, or 0; only MySQL needs this
 	firstRow     // -> the lowest number, or 0
