@@ -174,3 +174,14 @@ func read(t *testing.T, file string) string {
 	}
 	return string(text)
 }
+
+// section returns the text between a second-level heading and the next one.
+func section(t *testing.T, page, title string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(read(t, page), "\n## "+title+"\n")
+	if !found {
+		t.Fatalf("%s has no section %q", page, title)
+	}
+	text, _, _ := strings.Cut(rest, "\n## ")
+	return text
+}

@@ -23,14 +23,3 @@ func TestTutorialsInTheGoGuide(t *testing.T) {
 		tryOut(t, []string{"7947", "8080", "8081", "8082", "9001"}, steps)
 	})
 }
-
-// section returns the text between a second-level heading and the next one.
-func section(t *testing.T, page, title string) string {
-	t.Helper()
-	_, rest, found := strings.Cut(read(t, page), "\n## "+title+"\n")
-	if !found {
-		t.Fatalf("%s has no section %q", page, title)
-	}
-	text, _, _ := strings.Cut(rest, "\n## ")
-	return text
-}

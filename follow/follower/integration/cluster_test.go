@@ -45,6 +45,22 @@ func asRelay(c *follower.Config) {
 	c.Name, c.Listen, c.Key = "relay", "127.0.0.1:0", stream.DeriveKeys(secret, "rescind").RelayText()
 }
 
+// refusesTruthfully waits until n refuses a token that has just been revoked. Until it does, its
+// staleness must reach back to before that.
+func refusesTruthfully(t *testing.T, n *follower.Node, id string) {
+	t.Helper()
+	revoked := time.Now()
+	fixtures.Eventually(t, id+" is refused", func() bool {
+		lag := time.Since(revoked)
+		bound, _ := n.Staleness()
+		refused := n.Check(tokenOf(id)) == rescind.Revoked
+		if !refused && bound < lag {
+			t.Fatalf("it claims to be %v behind, and has lacked %s for %v", bound, id, lag)
+		}
+		return refused
+	})
+}
+
 // revokeInVain leaves a revocation pending.
 func revokeInVain(t *testing.T, n *follower.Node, rev rescind.Revocation) {
 	t.Helper()

@@ -30,29 +30,6 @@ func TestRelayProcess(t *testing.T) {
 	}
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
-// refusesTruthfully waits until n refuses a token that has just been revoked. Until it does, its
-// staleness must reach back to before that.
-func refusesTruthfully(t *testing.T, n *follower.Node, id string) {
-	t.Helper()
-	revoked := time.Now()
-	fixtures.Eventually(t, id+" is refused", func() bool {
-		lag := time.Since(revoked)
-		bound, _ := n.Staleness()
-		refused := n.Check(tokenOf(id)) == rescind.Revoked
-		if !refused && bound < lag {
-			t.Fatalf("it claims to be %v behind, and has lacked %s for %v", bound, id, lag)
-		}
-		return refused
-	})
-}
-
 func TestParentHangsOrDies(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]func(*proc.Process){

@@ -99,6 +99,13 @@ func open(t *testing.T, change func(*follower.Config), parents ...string) *follo
 	return n
 }
 
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
 func tokenOf(id string) rescind.Token {
 	return rescind.Token{
 		Issuer: "iss", ID: id, Session: "s-" + id, Subject: "u", IssuedAt: rescind.MillisOf(time.Now()) - 1000,
