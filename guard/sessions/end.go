@@ -93,8 +93,8 @@ func (m *Manager) checkWithoutRows(user string, rows []sessionstore.Row) error {
 }
 
 // Forget is for a deleted account. It calls the guard's LogoutUser, and deletes the user's rows with their devices and
-// addresses. A script that lacks the application's Issuer.Issuer ends the tokens, but cannot delete the rows, and gets
-// an error.
+// addresses. If some rows have a name of the application that this guard lacks, as in a script without Issuer.Issuer,
+// Forget ends the tokens, leaves those rows, and returns an error.
 func (m *Manager) Forget(ctx context.Context, user string) error {
 	if err := checkUser(user); err != nil {
 		return err

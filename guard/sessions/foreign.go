@@ -26,7 +26,8 @@ var errForeign = &problem.Error{
 var errRowsLeft = &problem.Error{
 	Kind: problem.CannotKnow,
 	Detail: "the user is logged out, but the rows of the sessions were not deleted, because they have another issuer's " +
-		"name; set guard.Config.Issuer.Issuer to the application's value",
+		"name; in a script, set guard.Config.Issuer.Issuer to the application's value; if the issuer is being renamed, " +
+		"list the other name in guard.Config.Issuer.IssuerAliases",
 }
 
 func (m *Manager) isForeign(row sessionstore.Row) bool { return !m.isOwnIssuer(row.Issuer) }
@@ -56,12 +57,16 @@ func (m *Manager) checkNoneLeft(ctx context.Context, user string) error {
 	}
 
 	filing, err := m.host.Filing()
-	names := slices.Concat(filing.AlsoUnder, filing.LiftUnder)
-	isLeft := func(row sessionstore.Row) bool { return slices.Contains(names, row.Issuer) }
+	isLeft := func(row sessionstore.Row) bool { return isApplicationsName(filing, row.Issuer) }
 	if slices.ContainsFunc(rows, isLeft) {
 		return errRowsLeft
 	}
 	return err
+}
+
+// isApplicationsName reports whether name is a present or former name of the application for which a guard files.
+func isApplicationsName(filing issuertext.Filing, name string) bool {
+	return slices.Contains(filing.AlsoUnder, name) || slices.Contains(filing.LiftUnder, name)
 }
 
 // hasForeignEnded reports whether the session of a foreign row has ended, whatever the settings of its guard.
@@ -87,7 +92,7 @@ func (m *Manager) checkSeparate(ctx context.Context, issuer string) error {
 	}
 
 	filing, err := m.host.Filing()
-	if slices.Contains(filing.AlsoUnder, issuer) {
+	if isApplicationsName(filing, issuer) {
 		return errForeign
 	}
 	return err

@@ -1,19 +1,29 @@
 package sessions_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"rescind/guard"
 	"rescind/guard/internal/host"
 	"rescind/guard/sessions"
 	"rescind/internal/issuertext"
+	"rescind/internal/sessionstore"
+	"rescind/rescindtest"
 )
 
 // fileBy makes the replica file its logouts as if the recorded settings had this result.
 func (a app) fileBy(filing issuertext.Filing, err error) {
 	host.Of(a.guard).Filing = func() (issuertext.Filing, error) { return filing, err }
+}
+
+// filingsOfShop are those of a script of the application "shop", before and after that is renamed to "store".
+var filingsOfShop = []issuertext.Filing{
+	{AlsoUnder: []string{"shop"}},
+	{AlsoUnder: []string{"store"}, LiftUnder: []string{"shop"}},
 }
 
 func TestForceRefreshStoresNothingThatWouldReachASecondApplication(t *testing.T) {
@@ -40,12 +50,36 @@ func TestForgetReportsTheRowsThatAScriptLeaves(t *testing.T) {
 		wantNil(t, other.Forget(t.Context(), "ada")) // The rows are those of a separate application.
 
 		script := appOn(t, shop.node, sessions.Config{})
-		ofShop := issuertext.Filing{AlsoUnder: []string{"shop"}}
-		ofRenamedShop := issuertext.Filing{AlsoUnder: []string{"store"}, LiftUnder: []string{"shop"}}
-		for _, filing := range []issuertext.Filing{ofShop, ofRenamedShop} {
+		for _, filing := range filingsOfShop {
 			script.fileBy(filing, nil)
 			wantNil(t, script.Forget(t.Context(), "bob"))
 			if err := script.Forget(t.Context(), "ada"); !strings.Contains(fmt.Sprint(err), "guard.Config.Issuer.Issuer") {
+				t.Errorf("with %+v, got the error %v, want one that names the setting", filing, err)
+			}
+		}
+	})
+}
+
+// storeWithSettings is a database in which every issuer has recorded the default settings.
+type storeWithSettings struct{ sessionstore.Store }
+
+func (storeWithSettings) IssuerSettings(context.Context, string) (string, error) { return "{}", nil }
+
+func TestEndOthersReportsTheSessionsThatAScriptLeaves(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		node := rescindtest.NewNode(time.Now)
+		sessionstore.Set(node, storeWithSettings{sessionstore.NewMemory()})
+		shop := appOn(t, node, sessions.Config{}, func(c *guard.Config) { c.Issuer.Issuer = "shop" })
+		kept := shop.login("ada").SessionID
+		shop.login("ada")
+
+		script := appOn(t, node, sessions.Config{})
+		wantNil(t, script.EndOthers(t.Context(), "ada", kept)) // The rows are those of a separate application.
+
+		for _, filing := range filingsOfShop {
+			script.fileBy(filing, nil)
+			err := script.EndOthers(t.Context(), "ada", kept)
+			if !strings.Contains(fmt.Sprint(err), "guard.Config.Issuer.Issuer") {
 				t.Errorf("with %+v, got the error %v, want one that names the setting", filing, err)
 			}
 		}
