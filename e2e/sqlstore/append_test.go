@@ -2,6 +2,7 @@ package sqlstore
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"fmt"
 	"slices"
@@ -184,8 +185,7 @@ func testFirstAppend(t *testing.T, d *sqltest.Database) {
 	admin(t, d, "SET innodb_lock_wait_timeout = 1; INSERT INTO rescind_log VALUES ('second', 1, 1, '')")
 }
 
-// Empty lists share one gap, which an append in turn locks. If it inserted there, it would deadlock with the same append
-// of another list.
+// The statement appendInTurn locks the gap that empty lists share. If it also inserted there, two lists would deadlock.
 func TestAppendInTurnLeavesAnEmptyLogAlone(t *testing.T) {
 	t.Parallel()
 	d := sqltest.New(t, sqltest.MariaDB)
@@ -203,7 +203,10 @@ func TestAppendInTurnLeavesAnEmptyLogAlone(t *testing.T) {
 		}
 		return false
 	})
-	loser.revoke(t, "ended")
+	fixtures.Eventually(t, "the replica loses a race", func() bool {
+		loser.revoke(t, rand.Text())
+		return inTurn.Load() != nil
+	})
 	loser.Close()
 	admin(t, d, "TRUNCATE rescind_log")
 

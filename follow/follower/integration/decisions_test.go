@@ -55,16 +55,15 @@ func inBothOrders(t *testing.T, test func(t *testing.T, suspendFirst bool)) {
 // connection.
 type freezer struct {
 	mu       sync.Mutex
-	far      net.Conn // This is the latest connection to the parent.
 	frozen   bool
-	buffered []byte
+	buffered map[net.Conn][]byte // These bytes wait for each connection to the parent.
 }
 
 // followThrough opens a follower whose connections go through the returned link, and then through the returned freezer.
 func followThrough(
 	t *testing.T, parent string, change func(*follower.Config),
 ) (*follower.Node, *netfault.Link, *freezer) {
-	f := new(freezer)
+	f := &freezer{buffered: map[net.Conn][]byte{}}
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	var carrying sync.WaitGroup
 	t.Cleanup(func() {
@@ -87,42 +86,34 @@ func followThrough(
 // carry joins near to the parent, until ctx ends or the parent closes the connection.
 func (f *freezer) carry(ctx context.Context, near net.Conn, parent string) {
 	defer near.Close()
-	far, err := f.dial(parent)
+	far, err := net.Dial("tcp", parent)
 	if err != nil {
 		return
 	}
 	context.AfterFunc(ctx, func() { far.Close() })
 
 	var sending sync.WaitGroup
-	sending.Go(func() { io.Copy(f, near) })
+	sending.Go(func() { io.Copy(frozenWriter{freezer: f, far: far}, near) })
 	io.Copy(near, far)
 	io.Copy(io.Discard, far)
 	near.Close()
 	sending.Wait()
 }
 
-// dial makes a new connection the latest one. It fails while bytes wait for the old one.
-func (f *freezer) dial(parent string) (net.Conn, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.frozen {
-		return nil, errors.New("the parent is frozen")
-	}
-	far, err := net.Dial("tcp", parent)
-	if err == nil {
-		f.far = far
-	}
-	return far, err
+// frozenWriter writes to one connection to the parent, or makes the bytes wait while the freezer is frozen.
+type frozenWriter struct {
+	*freezer
+	far net.Conn
 }
 
-func (f *freezer) Write(b []byte) (int, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.frozen {
-		f.buffered = append(f.buffered, b...)
+func (w frozenWriter) Write(b []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.frozen {
+		w.buffered[w.far] = append(w.buffered[w.far], b...)
 		return len(b), nil
 	}
-	return f.far.Write(b)
+	return w.far.Write(b)
 }
 
 // freezeWith freezes, calls write in the background, and returns once the write is waiting in the buffer. done
@@ -141,18 +132,24 @@ func (f *freezer) freezeWith(t *testing.T, write func()) (done func()) {
 	return writing.Wait
 }
 
-func (f *freezer) size() int {
+func (f *freezer) size() (bytes int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.buffered)
+	for _, waiting := range f.buffered {
+		bytes += len(waiting)
+	}
+	return bytes
 }
 
 // wake lets the parent read what has waited.
 func (f *freezer) wake() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.far.Write(f.buffered)
-	f.frozen, f.buffered = false, nil
+	for far, waiting := range f.buffered {
+		far.Write(waiting)
+	}
+	clear(f.buffered)
+	f.frozen = false
 }
 
 // clock is a wall clock that a test can set ahead or back.
@@ -270,8 +267,8 @@ func TestDecisionFollowsAnUnseenOne(t *testing.T) {
 	}
 }
 
-// tryAfterUnseenDecision returns false, and judges nothing, if the member's answer takes a second. The follower then
-// cannot tell which decision came first, and rightly lets the member's stand.
+// tryAfterUnseenDecision returns false, and asserts nothing, if the trial takes a second or more. The follower then
+// cannot order the two decisions, so the member's decision stays in effect.
 func tryAfterUnseenDecision(t *testing.T, followerOff, memberOff time.Duration, suspendFirst bool) (isJudged bool) {
 	var wall clock
 	member := loneMember(t, func(c *cluster.Config) { c.Now = wall.now })
@@ -292,7 +289,8 @@ func tryAfterUnseenDecision(t *testing.T, followerOff, memberOff time.Duration, 
 	fixtures.Eventually(t, "the follower sends", func() bool { return link.There.Bytes() > before })
 	link.Restore()
 	deciding.Wait()
-	if time.Since(began) >= time.Second {
+	if took := time.Since(began); took >= time.Second {
+		t.Logf("a trial took %v, and returned %v", took, err)
 		return false
 	}
 

@@ -273,11 +273,12 @@ func (w *world) tryStart(keys int, beforeLoad ...func(*node)) (*node, error) {
 		prepare(n)
 	}
 	var following sync.WaitGroup
+	running, stopRunning := context.WithCancel(context.Background())
 	n.stop = func() {
 		n.Close()
+		stopRunning()
 		following.Wait()
 	}
-	running, stopRunning := context.WithCancel(context.Background())
 	n.leave = func() {
 		stopRunning()
 		following.Wait()

@@ -49,8 +49,8 @@ func (r *Recording) Dated(t rescind.Token) rescind.Token {
 	return t
 }
 
-// Consume repeats a use for as long as it is undecided, which it is while a follower waits for the legacy key or
-// connects again.
+// Consume repeats a use until the node decides it. A follower cannot decide while it waits for the legacy key, or while
+// it reconnects.
 func (r *Recording) Consume(t testing.TB, n Node, id string, mode rescind.Mode) (err error) {
 	fixtures.Eventually(t, "a use is decided", func() bool {
 		err = n.Consume(fixtures.PatientContext(t), r.Dated(rescind.Token{Issuer: Issuer, ID: id}), mode)
