@@ -126,7 +126,7 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 //   - The guard cannot tell under which issuer's name the replicas of its database look the user up.
 //
 // A guard without an issuer's name stores nothing, and returns an error, if it shares its secret with a named
-// application while an application with another secret has the name or alias "app".
+// application that has seen a token, while an application with another secret sets "app" as its issuer or as an alias.
 //
 // These three methods use the administrators' reserve, so they work on a full list.
 func (g *Guard) LogoutUser(ctx context.Context, user string) error {

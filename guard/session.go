@@ -25,7 +25,7 @@ import (
 // error.
 //
 // If ctx carries a token from Protect, the logout counts towards the quota of that token's user, as in Logout. The
-// other errors are those of LogoutToken.
+// other errors are those of LogoutToken, and those that LogoutUser returns about the issuer's name.
 func (g *Guard) LogoutSession(ctx context.Context, sid string) error {
 	switch {
 	case sid == "" || strings.Contains(sid, "\x00"):

@@ -14,7 +14,8 @@ import (
 	"rescind/token"
 )
 
-// ErrWouldCross is the one error of File after which the caller must store nothing.
+// ErrWouldCross means that the record would also apply to another application, so the caller must store nothing. After
+// File's other errors, the caller still stores the record.
 var ErrWouldCross = errors.New("nothing is stored, because the record would also apply to another application")
 
 // Logout holds the facts on which the filing of a logout, a suspension or a reinstatement depends.
@@ -49,7 +50,7 @@ type Filing struct {
 	Readers []token.TrustedIssuer
 }
 
-// File decides how a logout is filed. The error says that the logout may end nothing, and names the setting.
+// File decides how a logout is filed. An error says that it may end nothing, or too much, and names the setting.
 //
 //	the guard                         also files under
 //	has no name                       the names of the one application whose tokens it accepts
@@ -57,8 +58,8 @@ type Filing struct {
 //	has a confirmed name              nothing
 //
 // A guard with a name thus never files under the name of a second application. A guard without a name would do so if a
-// second application has the default name as its name or alias. If that application has another secret, and the guard's
-// own application has seen a token, a logout that names a user or a session gets ErrWouldCross.
+// second named application also looks users up under the default name. If that application has another secret, and the
+// guard's own application has seen a token, a logout that names a user or a session gets ErrWouldCross.
 func File(l Logout, table Table) (Filing, error) {
 	isConfirmed := l.HasSeenToken || table.has(l.isConfirmedBy)
 	others := table.where(func(row recorded) bool { return row.Issuer != l.Own.Issuer })
@@ -146,7 +147,8 @@ func (l Logout) isAliasOf(row recorded) bool {
 }
 
 // crossedRows returns the named applications with another secret that would find the records of a guard without a name.
-// It leaves out the former names of targets, whose rows may have a former secret.
+// It skips a row whose name is a target's alias. That is the same application before a rename, perhaps with its old
+// secret.
 func (l Logout) crossedRows(table, targets Table) Table {
 	return table.where(func(row recorded) bool {
 		isFormerName := targets.has(func(target recorded) bool { return target.lists(row.Issuer) })
@@ -187,6 +189,6 @@ func (l Logout) errMayMiss(cause string, rows Table) error {
 }
 
 func (l Logout) errWouldCross(rows Table) error {
-	return fmt.Errorf("%w: %q has another secret, and looks users up under the default name %q; set "+
-		"guard.Config.Issuer.Issuer to your application's value", ErrWouldCross, rows.names(), l.Own.Issuer)
+	return fmt.Errorf("%w: the applications %q have another secret, and look users up under the default name %q; "+
+		"set guard.Config.Issuer.Issuer to your application's value", ErrWouldCross, rows.names(), l.Own.Issuer)
 }

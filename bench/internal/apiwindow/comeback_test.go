@@ -68,7 +68,7 @@ func TestTheRefreshToken(t *testing.T) {
 		r, err := measureAPI(t, (&refreshingAPI{cookiePath: "/again"}).serve(t), fewLogouts)
 		expectFigure(t, r, "api.renewed", 4, 4)
 		expectText(t, fmt.Sprint(err), "the refresh token outlives the logout")
-		expectText(t, r.Text(), "access token alone; a refresh keeps the thief in")
+		expectText(t, r.Text(), "access token alone; a thief who refreshes keeps access")
 	})
 	inVirtualTime(t, "ends by its cookie", func(t *testing.T) {
 		r := mustMeasure(t, (&refreshingAPI{cookiePath: "/"}).serve(t), fewLogouts)

@@ -126,11 +126,11 @@ func (t *Thief) table(slowest report.Distribution, trials Trials) report.Table {
 	return table
 }
 
-// tableTitle says what the table's times are, so that a reader does not take a short one for an all-clear.
+// tableTitle says what the table's times are, so that a reader does not take a short window for an all-clear.
 func (t *Thief) tableTitle(trials Trials) string {
 	switch {
 	case trials.count(Trial.isRenewed) > 0 || t.describeEarlyAccess(trials) != "":
-		return "The window in ms of the login's access token alone; a refresh keeps the thief in for longer"
+		return "The window in ms, for the login's access token alone; a thief who refreshes keeps access for longer"
 	case t.client.HasOneURL():
 		return "The window in ms, from a logout's request until the last check that passed"
 	}

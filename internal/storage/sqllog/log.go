@@ -133,7 +133,7 @@ func (l *Log) Follow(ctx context.Context, list List, progressed func()) {
 	ctx, cancel := l.whileOpen(ctx)
 	defer cancel()
 
-	// Only Close prevents this step. Even if ctx has ended already, the list may hold records that the log lacks.
+	// This step ignores ctx. Even if ctx has ended, Follow must go on, to store the records that the log lacks.
 	err := l.reading.do(l.closed, func() error {
 		l.reader.merge = list.Merge
 		l.reader.isFollowing = true

@@ -42,8 +42,10 @@ var mysql = map[statement]string{
 	appendFirst: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, 1, $2, $3
 		FROM rescind_clusters WHERE cluster = $1 AND key_check = $4 AND ` + sqldb.MySQLCommits,
 	// This insert locks the gap at the log's end. Two of them would deadlock, so each first locks the cluster's row. The
-	// server must read that row before the log, because the subquery depends on it. The insert skips an empty log, whose
-	// gap may be another list's too.
+	// server must read that row before the log, because the subquery depends on it.
+	//
+	// If the list has no rows, the statement inserts nothing, and the retry uses appendFirst. Empty lists can share one
+	// gap, so the inserts of two lists would deadlock there.
 	//
 	// MySQLCommits must stay in the outer query. MariaDB does not treat a subquery that reads a variable as a constant,
 	// and would read the whole log. A scan from a recent number is no alternative, because it locks a row of the next

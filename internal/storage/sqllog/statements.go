@@ -26,8 +26,8 @@ const (
 	// Like a conflict, an append changes no row unless the cluster's row has the given key check.
 
 	appendRow    // id, data, key check; inserts at the highest number plus one, or conflicts
-	appendFirst  // the same, for an empty log; only MySQL needs this
-	appendInTurn // the same, for a log with rows; waits for other appends; only MySQL needs this
+	appendFirst  // like appendRow, but inserts the number 1; only MySQL needs this
+	appendInTurn // like appendRow, but waits for other appends, and leaves an empty log alone; only MySQL needs this
 	readRows     // from -> number, id, data; at most one step, in order; the row numbered from has no data
 	lastRow      // -> the highest number, or 0; only MySQL needs this
 	firstRow     // -> the lowest number, or 0
