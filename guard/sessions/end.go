@@ -93,8 +93,8 @@ func (m *Manager) checkWithoutRows(user string, rows []sessionstore.Row) error {
 }
 
 // Forget is for a deleted account. It calls the guard's LogoutUser, and deletes the user's rows with their devices and
-// addresses. If some rows have a name of the application that this guard lacks, as in a script without Issuer.Issuer,
-// Forget ends the tokens, leaves those rows, and returns an error.
+// addresses. A guard may lack one of the application's issuer names, as a script without Issuer.Issuer does. Forget
+// then ends the tokens, leaves the rows with that name, and returns an error.
 func (m *Manager) Forget(ctx context.Context, user string) error {
 	if err := checkUser(user); err != nil {
 		return err

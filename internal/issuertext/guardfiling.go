@@ -50,7 +50,8 @@ type Filing struct {
 	Readers []token.TrustedIssuer
 }
 
-// File decides how a logout is filed. An error says that it may end nothing, or too much, and names the setting.
+// File decides how a logout is filed. An error means that the logout may end nothing, or would reach another
+// application, and names the setting.
 //
 //	the guard                         also files under
 //	has no name                       the names of the one application whose tokens it accepts
