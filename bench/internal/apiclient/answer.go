@@ -14,13 +14,8 @@ import (
 // maxAnswer limits the bytes that are read of an answer's body, and those of its headers.
 const maxAnswer = 1 << 20
 
-var (
-	// ErrUnavailable matches the error of a request that the API has not judged. See [Answer.Unavailable].
-	ErrUnavailable = errors.New("the API gave no verdict")
-
-	// ErrRateLimit matches the error of a request that got 429.
-	ErrRateLimit = errors.New("the API limits the rate")
-)
+// ErrUnavailable matches the error of a request that the API has not judged. See [Answer.Unavailable].
+var ErrUnavailable = errors.New("the API gave no verdict")
 
 // unavailableStatuses come from a replica that is not ready, or from a load balancer that cannot reach one.
 var unavailableStatuses = []int{
@@ -166,12 +161,4 @@ type answerError struct {
 
 func (e answerError) Error() string { return e.text }
 
-func (e answerError) Is(target error) bool {
-	switch target {
-	case ErrUnavailable:
-		return e.answer.Unavailable()
-	case ErrRateLimit:
-		return e.answer.Status == http.StatusTooManyRequests
-	}
-	return false
-}
+func (e answerError) Is(target error) bool { return target == ErrUnavailable && e.answer.Unavailable() }

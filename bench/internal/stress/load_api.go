@@ -32,6 +32,8 @@ type remoteAPI struct {
 	requests, unready, broken, unconfirmed atomic.Int64
 
 	tokensTaken atomic.Int64 // This many tokens of --tokens-file have been asked for.
+
+	rateLimit atomic.Pointer[error] // rateLimit describes the first answer of 429. It is nil until then.
 }
 
 func apiSite(client *apiclient.Client) *loadSite {
@@ -102,9 +104,14 @@ func (d *driver) addEnded(token apiclient.Token) {
 	d.tokens.end(t)
 }
 
-// count counts a request. It returns errUnavailable if the answer is no verdict.
+// count counts a request, and notes a rate limit. It returns errUnavailable if the answer is no verdict.
 func (a *remoteAPI) count(answer apiclient.Answer) error {
 	a.requests.Add(1)
+	if answer.Status == http.StatusTooManyRequests {
+		err := fmt.Errorf("%w, or lower --rate and --users", answer.Err())
+		a.rateLimit.CompareAndSwap(nil, &err)
+	}
+
 	switch {
 	case answer.Status == http.StatusServiceUnavailable:
 		a.unready.Add(1)

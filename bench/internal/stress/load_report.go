@@ -2,13 +2,11 @@ package stress
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"rescind/bench/internal/apiclient"
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 )
@@ -55,26 +53,18 @@ func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) erro
 	return nil
 }
 
-// failure returns the first reason why the run has failed, or nil.
+// failure returns the main reason why the run has failed, or nil.
 func (d *driver) failure(answered int64) error {
-	if errors.Is(d.first, apiclient.ErrRateLimit) {
-		return fmt.Errorf("%w, or lower --rate", d.first)
-	}
-	if wrong := d.tally.Wrong(); wrong > 0 {
-		var kinds []string
-		for v := measure.Correct + 1; v <= measure.Unanswered; v++ {
-			if count := d.tally.Of(v); count > 0 {
-				kinds = append(kinds, fmt.Sprint(count, " ", v))
-			}
-		}
-		err := fmt.Errorf("%d of %d answers were wrong (%s)", wrong, d.tally.Total(), strings.Join(kinds, "; "))
-		hasSeveralDevices := d.site.api != nil && d.maxDevices > 1
-		if hasSeveralDevices && wrong == d.tally.Of(measure.WronglyRefused) {
-			return fmt.Errorf("%w; if --logout ends all of a user's sessions, use one account or --tokens-file", err)
-		}
-		return err
-	}
-	if d.first != nil {
+	wrong := d.wrongAnswers()
+	rateLimit := d.site.rateLimit()
+	switch {
+	case wrong != nil && rateLimit != nil: // The limit does not explain a logged-out token that passes, so name both.
+		return fmt.Errorf("%w; %w", wrong, rateLimit)
+	case wrong != nil:
+		return wrong
+	case rateLimit != nil:
+		return rateLimit
+	case d.first != nil:
 		return fmt.Errorf("not all requests succeeded, the first: %w", d.first)
 	}
 
@@ -89,6 +79,39 @@ func (d *driver) failure(answered int64) error {
 	if idle := d.idle.Load(); idle*100 > answered {
 		return fmt.Errorf("%d requests of %d found no user or token to act for, so the load was less than it says: "+
 			"raise --users", idle, answered)
+	}
+	return nil
+}
+
+// wrongAnswers returns an error that counts the wrong answers by kind, or nil if all answers were right.
+func (d *driver) wrongAnswers() error {
+	wrong := d.tally.Wrong()
+	if wrong == 0 {
+		return nil
+	}
+
+	var kinds []string
+	for v := measure.Correct + 1; v <= measure.Unanswered; v++ {
+		if count := d.tally.Of(v); count > 0 {
+			kinds = append(kinds, fmt.Sprint(count, " ", v))
+		}
+	}
+	err := fmt.Errorf("%d of %d answers were wrong (%s)", wrong, d.tally.Total(), strings.Join(kinds, "; "))
+
+	hasSeveralDevices := d.site.api != nil && d.maxDevices > 1
+	if hasSeveralDevices && wrong == d.tally.Of(measure.WronglyRefused) {
+		return fmt.Errorf("%w; if --logout ends all of a user's sessions, use one account or --tokens-file", err)
+	}
+	return err
+}
+
+// rateLimit returns an error if the site is an API that has answered any request with 429.
+func (s *loadSite) rateLimit() error {
+	if s.api == nil {
+		return nil
+	}
+	if first := s.api.rateLimit.Load(); first != nil {
+		return *first
 	}
 	return nil
 }
