@@ -24,18 +24,31 @@ const (
 
 // No statement may read more rows as the tables grow. A restore leaves the tables without statistics.
 func TestCostOfStatements(t *testing.T) {
-	eachServer(t, func(t *testing.T, d *sqltest.Database) {
-		tables := fillLongTables(t, d)
-		scan := func() error { return tables.db.QueryRow("SELECT SUM(id) FROM rescind_log").Scan(new(any)) }
-		if read := tables.rowsReadBy(t, scan); read < *costRows {
-			t.Fatalf("the server counts only %d rows for a scan", read)
-		}
-
-		t.Run("without statistics", tables.wantBoundedCosts)
-		tables.analyse(t)
-		tables.deleteUpTo += rowsPerStep
-		t.Run("with statistics", tables.wantBoundedCosts)
+	t.Parallel()
+	t.Run(string(sqltest.Postgres), func(t *testing.T) {
+		t.Parallel()
+		// PostgreSQL keeps reading the index entries of deleted rows while an older writing transaction is open, even
+		// in another database. So this test shares its server with no other. Autovacuum would add statistics.
+		server := ownServer(t, sqltest.Postgres, "-c", "autovacuum=off")
+		testCostOfStatements(t, must(server.NewDatabase())(t))
 	})
+	t.Run(string(sqltest.MariaDB), func(t *testing.T) {
+		t.Parallel()
+		testCostOfStatements(t, sqltest.New(t, sqltest.MariaDB))
+	})
+}
+
+func testCostOfStatements(t *testing.T, d *sqltest.Database) {
+	tables := fillLongTables(t, d)
+	scan := func() error { return tables.db.QueryRow("SELECT SUM(id) FROM rescind_log").Scan(new(any)) }
+	if read := tables.rowsReadBy(t, scan); read < *costRows {
+		t.Fatalf("the server counts only %d rows for a scan", read)
+	}
+
+	t.Run("without statistics", tables.wantBoundedCosts)
+	tables.analyse(t)
+	tables.deleteUpTo += rowsPerStep
+	t.Run("with statistics", tables.wantBoundedCosts)
 }
 
 func TestExpiredClaimsAreDeletedInSteps(t *testing.T) {
