@@ -73,6 +73,10 @@ func (d *Dialer) renew(ctx context.Context, r Renewal) {
 
 	if conn := d.Conn(); conn != nil && d.HasNewFiles() {
 		r.Logger.Info("nats: the credential or TLS files changed; reconnecting")
+
+		// The NATS client redials in the background. If the files counted as new until then, the next call of renew
+		// could drop the new connection.
+		d.noteFiles()
 		_ = conn.ForceReconnect() // It fails only for a closed connection, whose replacement reads the files.
 	}
 }

@@ -6,9 +6,12 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"rescind/internal/network/natsconn"
 	"rescind/internal/testing/fixtures"
@@ -51,6 +54,41 @@ func TestLinkMovesOnlyToAServerThatAcceptsItsNewFiles(t *testing.T) {
 	})
 	if attempts := link.Conn().Stats().Reconnects - before; attempts != 1 {
 		t.Errorf("the link has needed %d attempts", attempts)
+	}
+}
+
+// Files that stayed new until the NATS client begins to redial could cause a second reconnection.
+func TestRenewalNotesTheFilesBeforeTheRedial(t *testing.T) {
+	t.Parallel()
+	d := natstest.CredsDoor(t, 0, nil)
+	dialer := natsconn.Dialer{URL: d.URL(), Login: d.Login}
+	conn, err := dialer.Connect(t.Context(), func(*nats.Conn) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fixtures.Eventually(t, "it connects", conn.IsConnected)
+
+	var wereNew atomic.Pointer[bool]
+	conn.Opts.ReconnectToServerCB = func([]nats.Server, nats.ServerInfo) (*nats.Server, time.Duration) {
+		wereNew.Store(new(dialer.HasNewFiles()))
+		return nil, 0
+	}
+	d.Write(2)
+
+	var renewing sync.WaitGroup
+	t.Cleanup(renewing.Wait)
+	renewing.Go(func() {
+		dialer.KeepRenewing(t.Context(), natsconn.Renewal{
+			IsWorking:   conn.IsConnected,
+			UseSubjects: func(*nats.Conn) error { return nil },
+			Logger:      slog.New(slog.DiscardHandler),
+		})
+	})
+
+	fixtures.Eventually(t, "it redials", func() bool { return wereNew.Load() != nil })
+	if *wereNew.Load() {
+		t.Error("the files are still new when the redial begins")
 	}
 }
 
