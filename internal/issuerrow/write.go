@@ -30,7 +30,7 @@ const (
 //	Server    own
 //	Parent    own, marked as a parent's
 func Next(own Row, standing Standing, table []Row) (Row, Verdict) {
-	recorded, isRecorded := find(table, own.Issuer)
+	recorded, isRecorded := Find(table, own.Issuer)
 	switch standing {
 	case Untried:
 		mayLackName := own.hasDefaultName() && len(table) > 0
@@ -58,7 +58,8 @@ func Next(own Row, standing Standing, table []Row) (Row, Verdict) {
 	return own, Write
 }
 
-func find(table []Row, issuer string) (Row, bool) {
+// Find returns the row of an issuer, and reports whether the table has one.
+func Find(table []Row, issuer string) (Row, bool) {
 	for _, row := range table {
 		if row.Issuer == issuer {
 			return row, true

@@ -93,8 +93,11 @@ var mysql = map[statement]string{
 		(SELECT $2 FROM rescind_clusters WHERE cluster = $1 AND key_check = $3 AND ` + sqldb.MySQLCommits + `))
 		ON DUPLICATE KEY UPDATE secret = $2`,
 
-	readSettings: `SELECT issuer, lifetime_ms, fingerprints, claims FROM rescind_settings
+	// Without the cast, the server would convert the claims to the connection's character set.
+	readSettings: `SELECT issuer, lifetime_ms, fingerprints, CAST(claims AS BINARY) FROM rescind_settings
 		WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary + ` ORDER BY issuer`,
-	saveSettings: `INSERT INTO rescind_settings (cluster, issuer, lifetime_ms, fingerprints, claims)
-		VALUES ($1, $2, $3, $4, $5) ON DUPLICATE KEY UPDATE lifetime_ms = $3, fingerprints = $4, claims = $5`,
+	insertSettings: `INSERT INTO rescind_settings (cluster, issuer, lifetime_ms, fingerprints, claims)
+		VALUES ($1, $2, $3, $4, $5)`,
+	replaceSettings: `UPDATE rescind_settings SET lifetime_ms = $3, fingerprints = $4, claims = $5
+		WHERE cluster = $1 AND issuer = $2 AND CAST(claims AS BINARY) = $6`,
 }

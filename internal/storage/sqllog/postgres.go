@@ -76,9 +76,10 @@ var postgres = map[statement]string{
 
 	readSettings: `SELECT issuer, lifetime_ms, fingerprints, claims FROM rescind_settings
 		WHERE cluster = $1 AND ` + sqldb.PostgresIsPrimary + ` ORDER BY issuer`,
-	saveSettings: `INSERT INTO rescind_settings (cluster, issuer, lifetime_ms, fingerprints, claims)
-		VALUES ($1, $2, $3, $4, $5) ON CONFLICT (cluster, issuer)
-		DO UPDATE SET lifetime_ms = $3, fingerprints = $4, claims = $5`,
+	insertSettings: `INSERT INTO rescind_settings (cluster, issuer, lifetime_ms, fingerprints, claims)
+		VALUES ($1, $2, $3, $4, $5) ON CONFLICT (cluster, issuer) DO NOTHING`,
+	replaceSettings: `UPDATE rescind_settings SET lifetime_ms = $3, fingerprints = $4, claims = $5
+		WHERE cluster = $1 AND issuer = $2 AND claims = $6`,
 
 	insertCutover: `INSERT INTO rescind_peers (cluster, node, data, expires)
 		SELECT ` + cutoverName + `, subid::bigint, '', 0 ` + fromSubscriptions + `

@@ -35,6 +35,9 @@ const (
 
 	// retrySettingsAfter is the pause after a failed write of those rows.
 	retrySettingsAfter = recordSettingsEvery / 10
+
+	// settingsAttempts is how often in a row a replica tries to write rows that other replicas are changing.
+	settingsAttempts = 3
 )
 
 func readAllSettings(ctx context.Context, db database) (all []Settings, err error) {
@@ -166,8 +169,15 @@ func (l *Log) recordLocked(ctx context.Context) {
 		return
 	}
 
-	// This takes no lane, because recreating the table takes seconds, and logouts must not wait for that.
-	err := l.db.Using(ctx, SettingsTable, func() error { return l.writeRowsLocked(ctx, own) })
+	var err error
+	for range settingsAttempts {
+		// This takes no lane, because recreating the table takes seconds, and logouts must not wait for that.
+		err = l.db.Using(ctx, SettingsTable, func() error { return l.writeRowsLocked(ctx, own) })
+		if !errors.Is(err, sqldb.ErrConflict) {
+			break
+		}
+	}
+
 	switch {
 	case err == nil:
 		l.scheduleSettings(retry.Jitter(recordSettingsEvery))
@@ -195,19 +205,36 @@ func (l *Log) writeRowsLocked(ctx context.Context, own *OwnSettings) error {
 	if l.settings.isParent {
 		standing = issuerrow.Parent
 	}
+	lifetime := own.Lifetime.Truncate(time.Millisecond) // The table stores whole milliseconds.
 	for issuer, claims := range own.Claims {
-		offered := Settings{Issuer: issuer, Lifetime: own.Lifetime, Fingerprints: own.Fingerprints, Claims: claims}
+		offered := Settings{Issuer: issuer, Lifetime: lifetime, Fingerprints: own.Fingerprints, Claims: claims}
 		switch row, verdict := issuerrow.Next(offered, standing, found.Rows); verdict {
 		case issuerrow.Overruled:
 			l.warnOfParentLocked(issuer)
 		case issuerrow.Write:
-			_, err := l.db.exec(ctx, saveSettings, issuer, row.Lifetime.Milliseconds(), int64(row.Fingerprints), row.Claims)
-			if err != nil {
+			if err := l.saveRow(ctx, row, found.Rows); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// saveRow writes a row, given the rows that the caller has read. It returns sqldb.ErrConflict if another replica has
+// since added that row or changed its claims. A back office could otherwise overwrite a parent's new row.
+func (l *Log) saveRow(ctx context.Context, row Settings, read []Settings) error {
+	write := insertSettings
+	args := []any{row.Issuer, row.Lifetime.Milliseconds(), int64(row.Fingerprints), row.Claims}
+	if former, exists := issuerrow.Find(read, row.Issuer); exists {
+		write = replaceSettings
+		args = append(args, former.Claims)
+	}
+
+	changed, err := l.db.exec(ctx, write, args...)
+	if err == nil && changed == 0 {
+		return sqldb.ErrConflict
+	}
+	return err
 }
 
 func (l *Log) warnOfParentLocked(issuer string) {

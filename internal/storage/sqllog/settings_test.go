@@ -81,3 +81,57 @@ func TestAFailedReadOfSettingsKeepsTheLastOne(t *testing.T) {
 		}
 	})
 }
+
+// Another replica writes the row between this replica's read and its write.
+func TestSettingsAreReadAgainAfterALostRace(t *testing.T) {
+	for name, c := range map[string]struct {
+		hasRow      bool
+		other, want string
+	}{
+		"a parent adds the row":        {other: `{"parent":true}`, want: `{"parent":true}`},
+		"a parent changes the row":     {hasRow: true, other: `{"parent":true}`, want: `{"parent":true}`},
+		"another guard adds the row":   {other: `{"b":1}`, want: `{"a":1,"b":1}`},
+		"another guard adds a setting": {hasRow: true, other: `{"b":1}`, want: `{"a":1,"b":1}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				n := w.start()
+				otherWrite := insertSettings
+				args := []any{"login", int64(0), int64(1), c.other}
+				if c.hasRow {
+					n.SetSettings(t.Context(), loginSettings(`{}`))
+					otherWrite = replaceSettings
+					args = append(args, `{}`)
+				}
+
+				writeAfterRead := func(ran statement) {
+					if ran == readSettings {
+						n.after = nil
+						w.run(otherWrite, args)
+					}
+				}
+				w.change(func() { n.after = writeAfterRead })
+				n.SetSettings(t.Context(), loginSettings(`{"a":1}`))
+				wantLoginClaims(t, n, c.want)
+			})
+		})
+	}
+}
+
+// MySQL reports no changed row for a write of the same values, which would look like a lost race.
+func TestUnchangedSettingsAreNotWrittenAgain(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.start()
+		own := loginSettings(`{}`)
+		own.Lifetime = time.Hour / 7 // This is no whole number of milliseconds.
+		n.SetSettings(t.Context(), own)
+
+		forbidWrite := func(ran statement) {
+			if ran == replaceSettings {
+				t.Error("the replica writes the same row again")
+			}
+		}
+		w.change(func() { n.after = forbidWrite })
+		n.SetSettings(t.Context(), own)
+	})
+}

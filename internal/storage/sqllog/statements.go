@@ -55,7 +55,9 @@ const (
 	insertKey    // key; conflicts with an existing row
 	replaceKey   // key, key check; changes nothing unless the cluster's row has that check
 	readSettings // -> issuer, lifetime in milliseconds, fingerprints, claims
-	saveSettings // issuer, lifetime in milliseconds, fingerprints, claims
+
+	insertSettings  // issuer, lifetime in milliseconds, fingerprints, claims; conflicts with an existing row
+	replaceSettings // the same, former claims; changes only a row that still has the former claims
 
 	insertCutover // changes nothing unless the database is a subscriber that lacks the row; see cutover.go
 
@@ -84,7 +86,8 @@ func (s statement) usesLogTables() bool { return s < readKey }
 // addsToList reports whether s stores something that belongs to an existing list.
 func (s statement) addsToList() bool {
 	switch s {
-	case saveClock, appendRow, registerPeer, renewPeer, insertClaim, raiseClaim, saveSettings, insertCutover:
+	case saveClock, appendRow, registerPeer, renewPeer, insertClaim, raiseClaim,
+		insertSettings, replaceSettings, insertCutover:
 		return true
 	}
 	return false

@@ -73,7 +73,7 @@ func (t *turns) patienceOf(s statement) time.Duration {
 func (s statement) isUpkeep() bool {
 	switch s {
 	case insertCutover, registerPeer, renewPeer, deletePeer, deletePeers,
-		readExpired, deleteClaims, saveClock, readKey, readSettings, saveSettings:
+		readExpired, deleteClaims, saveClock, readKey, readSettings, insertSettings, replaceSettings:
 		return true
 	}
 	return false

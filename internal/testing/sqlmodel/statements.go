@@ -90,7 +90,8 @@ var statements = []statement{
 	onTables(`^INSERT INTO rescind_keys .* DO NOTHING`, (*Tables).insertKey),
 	onTables(`^INSERT INTO rescind_keys`, (*Tables).replaceKey),
 	onTables(`^SELECT issuer, `, (*Tables).readSettings),
-	onTables(`^INSERT INTO rescind_settings`, (*Tables).saveSettings),
+	onTables(`^INSERT INTO rescind_settings`, (*Tables).insertSettings),
+	onTables(`^UPDATE rescind_settings`, (*Tables).replaceSettings),
 }
 
 func onTables(pattern string, run handler) statement {

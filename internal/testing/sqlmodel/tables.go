@@ -265,7 +265,19 @@ func (t *Tables) readSettings(arguments) (r Result) {
 	return r
 }
 
-func (t *Tables) saveSettings(a arguments) Result {
+func (t *Tables) insertSettings(a arguments) Result {
+	if _, exists := t.settings[a.text(2)]; exists {
+		return Result{}
+	}
 	t.settings[a.text(2)] = a[1:]
+	return Result{Changed: 1}
+}
+
+func (t *Tables) replaceSettings(a arguments) Result {
+	const claims = 3
+	if held, exists := t.settings[a.text(2)]; !exists || held[claims] != a.text(6) {
+		return Result{}
+	}
+	t.settings[a.text(2)] = a[1:5]
 	return Result{Changed: 1}
 }
