@@ -24,6 +24,7 @@ type tableBackend struct {
 	mu       sync.Mutex // mu orders the methods. A test uses the fields while the guard is idle.
 	rows     []issuerrow.Row
 	failure  error
+	outage   error
 	reads    int
 	standing issuerrow.Standing
 	last     *issuerrow.Snapshot
@@ -55,6 +56,12 @@ func (b *tableBackend) LastSettings() *issuerrow.Snapshot {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.last
+}
+
+func (b *tableBackend) ReadTrouble() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.outage
 }
 
 // startAPI returns the guard of a named application, whose row the table then has.
@@ -118,6 +125,27 @@ func TestABanReadsTheTableAndFallsBackOnTheLastRead(t *testing.T) {
 		b.failure = errors.New("down")
 		wantErr(t, worker.Suspend(ctx, "bob"), nil)
 		wantErr(t, errOf(api.Check(ctx, ofShop("bob"))), token.ErrSuspended)
+	})
+}
+
+func TestALogoutInAKnownOutageWaitsForNoRead(t *testing.T) {
+	withTable(t, token.TrustedIssuer{}, func(t *testing.T, backOffice *guard.Guard, b *tableBackend) {
+		ctx := t.Context()
+		api := b.startAPI(t, "shop")
+		must(b.ReadSettings(ctx))
+		readsBefore := b.reads
+
+		b.outage = errors.New("no answer")
+		show(backOffice, ofShop("first"))
+		bob := ofShop("bob")
+		wantErr(t, backOffice.Suspend(ctx, "ada"), nil)
+		want(t, call(backOffice.Logout, "/", bob), 200, "session")
+
+		wantErr(t, errOf(api.Check(ctx, ofShop("ada"))), token.ErrSuspended)
+		wantErr(t, errOf(api.Check(ctx, bob)), token.ErrRevoked)
+		if reads := b.reads - readsBefore; reads > 0 {
+			t.Errorf("the guard has waited for %d reads", reads)
+		}
 	})
 }
 

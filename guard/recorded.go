@@ -47,8 +47,14 @@ func (r *recordedSettings) recent(hasSeenToken bool) (issuertext.Table, error) {
 	return r.read(hasSeenToken)
 }
 
-// read reads the table. If that fails, a guard that has seen a token falls back on its node's last read.
+// read reads the table. If that fails, a guard that has seen a token falls back on its node's last read. In a
+// known outage it does so at once, because the logout takes effect nowhere while it waits.
 func (r *recordedSettings) read(hasSeenToken bool) (issuertext.Table, error) {
+	mayFallBack := hasSeenToken && r.reader.LastSettings() != nil
+	if mayFallBack && r.reader.ReadTrouble() != nil {
+		return r.decode(r.reader.LastSettings()), nil
+	}
+
 	shared, isNew := r.join()
 	if isNew {
 		r.run(shared)
@@ -58,8 +64,8 @@ func (r *recordedSettings) read(hasSeenToken bool) (issuertext.Table, error) {
 		return r.decode(shared.snapshot), nil
 	}
 
-	if last := r.reader.LastSettings(); hasSeenToken && last != nil {
-		return r.decode(last), nil
+	if mayFallBack {
+		return r.decode(r.reader.LastSettings()), nil
 	}
 	return nil, fmt.Errorf("%w: the logout is stored, but this program could not read the replicas' settings, and so "+
 		"cannot tell whether the logout ends their tokens; repeat the logout: %w", rescind.ErrUnavailable, shared.err)

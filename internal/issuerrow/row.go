@@ -117,4 +117,7 @@ type Reader interface {
 
 	// LastSettings returns the member's latest read, or nil. It does no I/O.
 	LastSettings() *Snapshot
+
+	// ReadTrouble returns the cause of an outage of the database that the member has noticed, or nil. It does no I/O.
+	ReadTrouble() error
 }
