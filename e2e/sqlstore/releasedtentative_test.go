@@ -33,10 +33,12 @@ func TestReleasedTentativeSettingsOpenWhole(t *testing.T) {
 					t.Errorf("the stored settings are %+v", s)
 				}
 
-				a := sessionsOf(t, recordedProgram.start(t, d).Guard, sessions.Config{})
-				if _, err := a.Login(t.Context(), "mallory", sessions.Options{}); !errors.Is(err, token.ErrSuspended) {
-					t.Errorf("the login of the user whom the script has suspended gets %v", err)
-				}
+				r.InBubble(t, func(t *testing.T, _ *recorded.Recording) {
+					a := sessionsOf(t, recordedProgram.start(t, d).Guard, sessions.Config{})
+					if _, err := a.Login(t.Context(), "mallory", sessions.Options{}); !errors.Is(err, token.ErrSuspended) {
+						t.Errorf("the login of the user whom the script has suspended gets %v", err)
+					}
+				})
 			})
 		}
 	})
