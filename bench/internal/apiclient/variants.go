@@ -73,7 +73,12 @@ type survey struct {
 
 // surveyVariants finds out which variants of a live token pass. Only those can show a logout.
 func (c *Client) surveyVariants(ctx context.Context, at *Replica, t Token) error {
-	s := &survey{token: t, offered: t.newTokensIn(c.Ask(ctx, at, t))}
+	check := c.awaitPass(ctx, at, t)
+	if !check.Accepted() && !check.Refused() {
+		return check.Err()
+	}
+
+	s := &survey{token: t, offered: t.newTokensIn(check)}
 	for _, variant := range t.variants() {
 		var a Answer
 		for range BalancerConnections { // Perhaps only the worker that has served the login knows the session.

@@ -61,16 +61,18 @@ func (c *Client) WarmVariants(ctx context.Context, t Token) {
 // ErrWorksAgain matches the error of [Client.SeeRefused] for a token that passes.
 var ErrWorksAgain = errors.New("a logged-out token works again")
 
-// SeeRefused sends a token whose window has ended over each connection to each URL, and fails if it passes.
+// SeeRefused sends a token whose window has ended over each connection to each URL, and fails unless every
+// check refuses it. It repeats a check that gets a server's error.
 func (c *Client) SeeRefused(ctx context.Context, t Token) error {
 	return c.atEachReplica(ctx, func(at *Replica) error {
 		return measure.Parallel(ctx, BalancerConnections, overlap, func(int) error {
-			switch a := c.AskEveryWay(ctx, at.Spread(), t); {
+			a := c.persist(ctx, Answer.Failed, func() Answer { return c.AskEveryWay(ctx, at.Spread(), t) })
+			switch {
 			case a.Accepted():
 				return fmt.Errorf("%w at %s at the end of the run, so it has not ended. "+
 					"A worker may have missed or forgotten the logout, a new login may revive old tokens, "+
 					"or the earlier refusals came from a rate limit", ErrWorksAgain, at.Name)
-			case a.Unexpected():
+			case !a.Refused():
 				return a.Err()
 			}
 			return nil

@@ -17,6 +17,13 @@ import (
 // request is counted but is not a wrong answer.
 var errUnavailable = apiclient.ErrUnavailable
 
+// rateLimitError is the error of a request that got 429.
+type rateLimitError struct{ answer apiclient.Answer }
+
+func (e *rateLimitError) Error() string {
+	return e.answer.Err().Error() + ", or lower --rate and --users"
+}
+
 // maxUnavailablePercent is the share of requests without a verdict above which a run fails. Without a limit, an API
 // that answers nothing would pass.
 const maxUnavailablePercent = 5
@@ -33,7 +40,7 @@ type remoteAPI struct {
 
 	tokensTaken atomic.Int64 // This many tokens of --tokens-file have been asked for.
 
-	rateLimit atomic.Pointer[error] // rateLimit describes the first answer of 429. It is nil until then.
+	rateLimit atomic.Pointer[rateLimitError] // rateLimit holds the first answer of 429. It is nil until then.
 }
 
 func apiSite(client *apiclient.Client) *loadSite {
@@ -104,15 +111,14 @@ func (d *driver) addEnded(token apiclient.Token) {
 	d.tokens.end(t)
 }
 
-// count counts a request, and notes a rate limit. It returns errUnavailable if the answer is no verdict.
+// count counts a request. It returns a *rateLimitError for 429, and errUnavailable for an API that is unavailable.
 func (a *remoteAPI) count(answer apiclient.Answer) error {
 	a.requests.Add(1)
-	if answer.Status == http.StatusTooManyRequests {
-		err := fmt.Errorf("%w, or lower --rate and --users", answer.Err())
-		a.rateLimit.CompareAndSwap(nil, &err)
-	}
-
 	switch {
+	case answer.Status == http.StatusTooManyRequests:
+		limit := &rateLimitError{answer: answer}
+		a.rateLimit.CompareAndSwap(nil, limit)
+		return limit
 	case answer.Status == http.StatusServiceUnavailable:
 		a.unready.Add(1)
 	case answer.Unavailable():
@@ -126,8 +132,8 @@ func (a *remoteAPI) count(answer apiclient.Answer) error {
 // logIn returns a new token of a user.
 func (a *remoteAPI) logIn(ctx context.Context, replica, user int) (apiclient.Token, error) {
 	token, answer, err := a.LogIn(ctx, a.Replicas[replica], a.numberOf(user))
-	if a.count(answer) != nil {
-		return token, errUnavailable
+	if err := a.count(answer); err != nil {
+		return token, err
 	}
 	if errors.Is(err, apiclient.ErrNoSuchUser) && a.FileTokens() == 0 {
 		return token, fmt.Errorf("%w; set --users to the number of accounts", err)
@@ -142,9 +148,11 @@ func (a *remoteAPI) check(ctx context.Context, replica int, t *accessToken) (sta
 		ask = a.AskEveryWay
 	}
 	answer := ask(ctx, a.Replicas[replica].Spread(), t.atAPI)
+	if err := a.count(answer); err != nil {
+		return answer.Status, err
+	}
+
 	switch {
-	case a.count(answer) != nil:
-		return answer.Status, errUnavailable
 	case answer.Accepted():
 		return http.StatusOK, nil
 	case answer.Refused():
@@ -156,9 +164,11 @@ func (a *remoteAPI) check(ctx context.Context, replica int, t *accessToken) (sta
 // logOut sends a logout to a replica, and returns 200 for a success and 401 for a refusal.
 func (a *remoteAPI) logOut(ctx context.Context, replica int, op string, t apiclient.Token) (status int, err error) {
 	answer, err := a.LogOut(ctx, a.Replicas[replica], a.routeOf(op), t)
+	if err := a.count(answer); err != nil {
+		return answer.Status, err
+	}
+
 	switch {
-	case a.count(answer) != nil:
-		return answer.Status, errUnavailable
 	case answer.Status == http.StatusAccepted: // Only one replica may hold the logout, and that replica may die.
 		a.unconfirmed.Add(1)
 		return answer.Status, errUnavailable
@@ -191,7 +201,8 @@ func (a *remoteAPI) withoutVerdict() (description string, areTooMany bool) {
 		return "", false
 	}
 	all := a.requests.Load()
-	description = fmt.Sprintf("%d of %d requests got no verdict (%.1f %%, with %d answers of 503; the limit is %d %%)",
-		count, all, 100*float64(count)/float64(all), a.unready.Load(), maxUnavailablePercent)
+	description = fmt.Sprintf(
+		"%d of %d requests got no verdict (%.1f %%, with %d answers of 503 and %d of 202; the limit is %d %%)",
+		count, all, 100*float64(count)/float64(all), a.unready.Load(), a.unconfirmed.Load(), maxUnavailablePercent)
 	return description, count*100 > all*maxUnavailablePercent
 }

@@ -85,6 +85,7 @@ func TestLoadOfAnAPI(t *testing.T) {
 		"broken connections":  {"/me", 40, cutOff, "load.connection_errors", ""},
 		"202 to lost logouts": {"/logout", 8, answering(202), "load.unconfirmed", ""},
 		"many 503":            {"/me", 2, answering(503), "load.unavailable", "got no verdict"},
+		"only 202 to logouts": {"/logout", 1, answering(202), "load.unconfirmed", "no logout was confirmed"},
 		"a rate limit":        {"/me", 60, answering(429), "load.violations", "a rate limit stops the bench"},
 		"no token at login":   {"/login", 1, answering(200), "", "it returns no token"},
 		"another API":         {"/", 1, answering(404), "", "--check: GET http"},

@@ -42,10 +42,12 @@ type driver struct {
 
 	logouts atomic.Int64 // logouts that were confirmed
 
+	isSweepUnanswered bool // The sweep has checked tokens, and no check has got a verdict.
+
 	mu     sync.Mutex                   // guards the fields below
 	times  map[string]measure.Latencies // by operation, or path of a check, from when it was due
 	failed map[string]int
-	first  error // the first failure other than errUnavailable
+	first  error // the first failure other than errUnavailable or a rate limit
 }
 
 func newDriver(s *loadSite, window time.Duration, mix map[string]float64, users int) *driver {
@@ -93,12 +95,15 @@ func (d *driver) run(ctx context.Context, rate, n int) (took time.Duration, err 
 func (d *driver) sweep(ctx context.Context) error {
 	measure.Sleep(ctx, d.window+50*time.Millisecond)
 	tokens := d.tokens.all()
-	return measure.Parallel(ctx, 16, len(tokens), func(i int) error {
+	judgedBefore := d.tally.Total()
+	err := measure.Parallel(ctx, 16, len(tokens), func(i int) error {
 		for node := range d.site.size() {
 			d.check(ctx, node, d.site.paths[rand.N(len(d.site.paths))], tokens[i])
 		}
 		return nil
 	})
+	d.isSweepUnanswered = len(tokens) > 0 && d.tally.Total() == judgedBefore
+	return err
 }
 
 func (d *driver) pickOp() string {
@@ -225,7 +230,8 @@ func (d *driver) took(what string, due time.Time, err error) {
 	if err != nil {
 		took = measure.MaxLatency // a failed request counts as the maximum
 		d.failed[what]++
-		if !errors.Is(err, errUnavailable) {
+		_, isRateLimit := errors.AsType[*rateLimitError](err)
+		if !errors.Is(err, errUnavailable) && !isRateLimit {
 			d.first = cmp.Or(d.first, fmt.Errorf("%s: %w", what, err))
 		}
 	}

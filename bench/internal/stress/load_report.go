@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"rescind/bench/internal/measure"
@@ -49,69 +48,6 @@ func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) erro
 		if caveat := d.site.api.RefreshCaveat(); caveat != "" {
 			r.Conclusion += ". " + caveat + "; see bench propagation --refresh"
 		}
-	}
-	return nil
-}
-
-// failure returns the main reason why the run has failed, or nil.
-func (d *driver) failure(answered int64) error {
-	wrong := d.wrongAnswers()
-	rateLimit := d.site.rateLimit()
-	switch {
-	case wrong != nil && rateLimit != nil: // The limit does not explain a logged-out token that passes, so name both.
-		return fmt.Errorf("%w; %w", wrong, rateLimit)
-	case wrong != nil:
-		return wrong
-	case rateLimit != nil:
-		return rateLimit
-	case d.first != nil:
-		return fmt.Errorf("not all requests succeeded, the first: %w", d.first)
-	}
-
-	if d.site.api != nil {
-		if description, areTooMany := d.site.api.withoutVerdict(); areTooMany {
-			return fmt.Errorf("%s; see the logs of the API, or lower --rate if the machine is overloaded", description)
-		}
-	}
-	if failed := d.failed[opLogout] + d.failed[opEverywhere]; failed > 0 && d.logouts.Load() == 0 {
-		return fmt.Errorf("none of %d logouts was confirmed, so the run could not judge any", failed)
-	}
-	if idle := d.idle.Load(); idle*100 > answered {
-		return fmt.Errorf("%d requests of %d found no user or token to act for, so the load was less than it says: "+
-			"raise --users", idle, answered)
-	}
-	return nil
-}
-
-// wrongAnswers returns an error that counts the wrong answers by kind, or nil if all answers were right.
-func (d *driver) wrongAnswers() error {
-	wrong := d.tally.Wrong()
-	if wrong == 0 {
-		return nil
-	}
-
-	var kinds []string
-	for v := measure.Correct + 1; v <= measure.Unanswered; v++ {
-		if count := d.tally.Of(v); count > 0 {
-			kinds = append(kinds, fmt.Sprint(count, " ", v))
-		}
-	}
-	err := fmt.Errorf("%d of %d answers were wrong (%s)", wrong, d.tally.Total(), strings.Join(kinds, "; "))
-
-	hasSeveralDevices := d.site.api != nil && d.maxDevices > 1
-	if hasSeveralDevices && wrong == d.tally.Of(measure.WronglyRefused) {
-		return fmt.Errorf("%w; if --logout ends all of a user's sessions, use one account or --tokens-file", err)
-	}
-	return err
-}
-
-// rateLimit returns an error if the site is an API that has answered any request with 429.
-func (s *loadSite) rateLimit() error {
-	if s.api == nil {
-		return nil
-	}
-	if first := s.api.rateLimit.Load(); first != nil {
-		return *first
 	}
 	return nil
 }

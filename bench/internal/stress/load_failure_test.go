@@ -84,16 +84,18 @@ func TestLoadNamesARateLimitAtAnyRequest(t *testing.T) {
 	}
 }
 
-func TestLoadNamesARateLimitAfterAnotherFailure(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newScriptedLoad(t, 0)
-		for _, status := range []int{http.StatusInternalServerError, http.StatusTooManyRequests} {
-			l.nextStatus.Store("/me", status)
-			l.do(opCheck)
-		}
+func TestLoadNamesARateLimitAndAnotherFailureInAnyOrder(t *testing.T) {
+	for _, statuses := range [][]int{{500, 429}, {429, 500}} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newScriptedLoad(t, 0)
+			for _, status := range statuses {
+				l.nextStatus.Store("/login", status)
+				l.do(opLogin)
+			}
 
-		l.expectFailure(rateLimitAdvice)
-	})
+			l.expectFailure("answers 500", rateLimitAdvice)
+		})
+	}
 }
 
 func TestARateLimitHidesNoTokenThatOutlivesItsLogout(t *testing.T) {
@@ -107,22 +109,29 @@ func TestARateLimitHidesNoTokenThatOutlivesItsLogout(t *testing.T) {
 	})
 }
 
+// The only logout is the one that tries the route.
 func TestLoadFailsIfNoLogoutIsConfirmed(t *testing.T) {
-	for checks, want := range map[int]string{
-		0:   "1 of 4 requests got no verdict",
-		100: "none of 1 logouts was confirmed",
-	} {
-		t.Run(want, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				l := newScriptedLoad(t, 0)
-				l.nextStatus.Store("/logout", http.StatusAccepted)
-				l.do(opLogout)
-				for range checks {
-					l.do(opCheck)
-				}
+	synctest.Test(t, func(t *testing.T) {
+		l := newScriptedLoad(t, 0)
+		l.driver.mix = map[string]float64{opLogout: 1}
+		l.nextStatus.Store("/logout", http.StatusAccepted)
+		if err := l.driver.tryRoutes(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 
-				l.expectFailure(want)
-			})
-		})
-	}
+		l.expectFailure("no logout was confirmed", "202")
+	})
+}
+
+func TestLoadFailsIfTheFinalCheckGetsNoVerdict(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newScriptedLoad(t, 0)
+		l.do(opLogout)
+		for range 100 { // These checks keep the share without a verdict below its limit.
+			l.do(opCheck)
+		}
+
+		l.nextStatus.Store("/me", http.StatusServiceUnavailable)
+		l.expectFailure("the final check got no verdict")
+	})
 }
