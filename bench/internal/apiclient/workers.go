@@ -23,13 +23,13 @@ func (c *Client) WarmWorkers(ctx context.Context, t Token) error {
 		urlsAtOnce, requestsAtOnce = 1, 1
 	}
 
-	return measure.Parallel(ctx, len(c.Replicas), urlsAtOnce, func(i int) error {
+	return measure.Parallel(ctx, urlsAtOnce, len(c.Replicas), func(i int) error {
 		at := c.Replicas[i].Spread()
 		at.reconnect()
 
 		var wasRefused atomic.Bool
 		for _, way := range c.waysOf(t) {
-			err := measure.Parallel(ctx, 2*BalancerConnections, requestsAtOnce, func(int) error {
+			err := measure.Parallel(ctx, requestsAtOnce, 2*BalancerConnections, func(int) error {
 				a := c.Ask(ctx, at, way)
 				if a.Unexpected() {
 					return a.Err()
@@ -65,7 +65,7 @@ var ErrWorksAgain = errors.New("a logged-out token works again")
 // check refuses it. It repeats a check that gets a server's error.
 func (c *Client) SeeRefused(ctx context.Context, t Token) error {
 	return c.atEachReplica(ctx, func(at *Replica) error {
-		return measure.Parallel(ctx, BalancerConnections, overlap, func(int) error {
+		return measure.Parallel(ctx, overlap, BalancerConnections, func(int) error {
 			a := c.persist(ctx, Answer.Failed, func() Answer { return c.AskEveryWay(ctx, at.Spread(), t) })
 			switch {
 			case a.Accepted():

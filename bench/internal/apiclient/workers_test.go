@@ -1,0 +1,96 @@
+package apiclient_test
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rescind/bench/internal/apiclient"
+	"rescind/bench/internal/apitest"
+)
+
+// stickyWorkers is an API with two URLs, each of which gives every new connection to its next worker. Its session is a
+// cookie.
+type stickyWorkers struct {
+	renewsCookie bool // Each accepted check sets a new cookie.
+
+	isLoggedOut atomic.Bool
+	checks      [2 * apiclient.BalancerConnections]atomic.Int64 // These are the checks that each worker has got.
+}
+
+func (s *stickyWorkers) worker(i int) http.Handler {
+	login := func(w http.ResponseWriter, _ *http.Request) { apitest.SetCookies(w, "session="+rand.Text()) }
+	return apitest.Routes(login, http.NotFound, func(w http.ResponseWriter, r *http.Request) bool {
+		s.checks[i].Add(1)
+		time.Sleep(time.Millisecond) // No request then overtakes another, and opens a second connection of its pool.
+		if s.renewsCookie {
+			login(w, r)
+		}
+		return !s.isLoggedOut.Load()
+	})
+}
+
+func (s *stickyWorkers) open(t *testing.T) *apiclient.Client {
+	var workers []http.Handler
+	for i := range s.checks {
+		workers = append(workers, s.worker(i))
+	}
+	d := apitest.Serve(t, workers...)
+	d.URLs = "http://first,http://second"
+	d.TokenFrom = "cookie:session"
+
+	var connections [2]atomic.Int64
+	dial := d.Dial
+	d.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		url := map[string]int64{"first:80": 0, "second:80": 1}[addr]
+		turn := connections[url].Add(1) % apiclient.BalancerConnections
+		return dial(ctx, network, fmt.Sprintf("replica%d:80", 1+url*apiclient.BalancerConnections+turn))
+	}
+	return apitest.Open(t, d)
+}
+
+// expectAllChecked fails unless every worker has got a check since the last call.
+func (s *stickyWorkers) expectAllChecked(t *testing.T, step string) {
+	t.Helper()
+	missed := 0
+	for i := range s.checks {
+		if s.checks[i].Swap(0) == 0 {
+			missed++
+		}
+	}
+	if missed > 0 {
+		t.Errorf("%s misses %d of %d workers", step, missed, len(s.checks))
+	}
+}
+
+func TestEveryConnectionIsWarmedAndCheckedAgain(t *testing.T) {
+	for name, renewsCookie := range map[string]bool{"a fixed cookie": false, "a cookie that checks renew": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				api := &stickyWorkers{renewsCookie: renewsCookie}
+				client := api.open(t)
+				token, err := client.Acquire(t.Context(), client.Replicas[0], 1)
+				if err != nil {
+					t.Fatal(err)
+				}
+
+				if err := client.WarmWorkers(t.Context(), token); err != nil {
+					t.Fatal(err)
+				}
+				api.expectAllChecked(t, "the warm-up")
+
+				api.isLoggedOut.Store(true)
+				if err := client.SeeRefused(t.Context(), token); err != nil {
+					t.Fatal(err)
+				}
+				api.expectAllChecked(t, "the final check")
+			})
+		})
+	}
+}
