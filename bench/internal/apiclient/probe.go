@@ -43,6 +43,10 @@ func (c *Client) Probe(ctx context.Context) error {
 //
 // A login right after a logout may give a token that the logout has ended, so Acquire logs in a second time.
 func (c *Client) Acquire(ctx context.Context, at *Replica, user int) (t Token, err error) {
+	for _, replica := range c.Replicas { // The connections so far may all have missed a worker.
+		replica.Spread().reconnect()
+	}
+
 	for range 2 {
 		if t, err = c.logInPatiently(ctx, at, user); err != nil {
 			return Token{}, err

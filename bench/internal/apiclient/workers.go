@@ -25,7 +25,6 @@ func (c *Client) WarmWorkers(ctx context.Context, t Token) error {
 
 	return measure.Parallel(ctx, urlsAtOnce, len(c.Replicas), func(i int) error {
 		at := c.Replicas[i].Spread()
-		at.reconnect()
 
 		var wasRefused atomic.Bool
 		for _, way := range c.waysOf(t) {

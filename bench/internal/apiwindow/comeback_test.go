@@ -15,6 +15,7 @@ import (
 
 	"rescind/bench/internal/apiclient"
 	"rescind/bench/internal/apitest"
+	"rescind/bench/internal/report"
 )
 
 // refreshingAPI gives each refresh token once in JSON, and once in a cookie. A refresh consumes it. With a token, all
@@ -161,6 +162,33 @@ func TestANamedURLMayBeSeveralWorkers(t *testing.T) {
 			expectText(t, r.Text(), "counts as several workers")
 		})
 	}
+}
+
+// Each check takes 10 ms, so a warm-up takes 80 ms of the second for which a worker caches the token.
+func TestAWarmUpShortensNoWindowInSilence(t *testing.T) {
+	measureBehindOneURL := func(t *testing.T, api *apitest.API, workers http.Handler) *report.Result {
+		slow := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			time.Sleep(10 * ms)
+			workers.ServeHTTP(w, r)
+		})
+		d := apitest.Serve(t, apitest.With(api.Replica(0), "/me", slow))
+		return mustMeasure(t, d, Schedule{Rate: 1, Duration: 10 * time.Second})
+	}
+
+	inVirtualTime(t, "one worker is warmed only before the first logout", func(t *testing.T) {
+		api := new(apitest.API)
+		r := measureBehindOneURL(t, api, cachingWorker(api, time.Second))
+
+		expectFigure(t, r, "api.window.p50", 989, 1000)
+		if strings.Contains(r.Text(), "used each token") {
+			t.Error(r.Text())
+		}
+	})
+	inVirtualTime(t, "several workers are warmed before each", func(t *testing.T) {
+		api := new(apitest.API)
+		r := measureBehindOneURL(t, api, inTurn(api.Replica(0), cachingWorker(api, time.Second)))
+		expectText(t, r.Text(), "the bench used each token for 80 ms")
+	})
 }
 
 func TestAVariantThatPassesDoesNotHideWorkers(t *testing.T) {

@@ -56,6 +56,7 @@ type Thief struct {
 	trials       Trials
 	last         apiclient.Token   // This is the token of the latest finished trial.
 	roundTrips   measure.Latencies // These are the durations of the checks that got a verdict.
+	warmUps      []float64         // Each warm-up of the workers took this many ms.
 	noVerdict    int               // This many checks got a server's error, or no answer.
 	failed       []error           // These logouts have failed because the API was unavailable.
 	longestPause time.Duration
@@ -170,9 +171,9 @@ func (t *Thief) try(ctx context.Context, user int, due time.Time) (err error) {
 // replicaOf returns the replica at which a user logs in and out.
 func (t *Thief) replicaOf(user int) int { return (user - 1) % len(t.client.Replicas) }
 
-// isWary reports whether the next trial must allow for several workers behind each URL. At named replicas, the first
-// trial finds out whether there are any, because the further requests make a window less exact.
-func (t *Thief) isWary() bool { return t.client.HasOneURL() || t.Done() == 0 || t.hasWorkers() }
+// isWary reports whether the next trial must allow for several workers behind each URL. The first trial finds out
+// whether there are any, because the further requests make a window less exact.
+func (t *Thief) isWary() bool { return t.Done() == 0 || t.hasWorkers() }
 
 // hasWorkers reports whether some URL has accepted a token after refusing it.
 func (t *Thief) hasWorkers() bool {
@@ -190,11 +191,16 @@ func (t *Thief) steal(ctx context.Context, user int, isWary bool) (apiclient.Tok
 	if err != nil {
 		return token, err
 	}
-	if isWary {
-		return token, t.client.WarmWorkers(ctx, token)
+	if !isWary {
+		t.client.WarmVariants(ctx, token)
+		return token, nil
 	}
-	t.client.WarmVariants(ctx, token)
-	return token, nil
+
+	began := time.Now()
+	err = t.client.WarmWorkers(ctx, token)
+	took := measure.Millis(time.Since(began))
+	t.update(func() { t.warmUps = append(t.warmUps, took) })
+	return token, err
 }
 
 // checkFailures returns an error if so many logouts have failed that the others do not show the API's window.
