@@ -55,7 +55,7 @@ func (g *Guard) namesToLift(filing issuertext.Filing, user string) []string {
 }
 
 // filingByName decides how to file a logout that names a user or a session. It reads rescind_settings each time,
-// because the application may have started since the last read.
+// except in a known outage, because the application may have started since the last read.
 func (g *Guard) filingByName() (issuertext.Filing, error) {
 	if g.recorded == nil {
 		return issuertext.Filing{}, nil

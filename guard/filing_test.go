@@ -58,7 +58,7 @@ func (b *tableBackend) LastSettings() *issuerrow.Snapshot {
 	return b.last
 }
 
-func (b *tableBackend) ReadTrouble() error {
+func (b *tableBackend) LogOutage() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.outage

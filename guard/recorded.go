@@ -48,10 +48,10 @@ func (r *recordedSettings) recent(hasSeenToken bool) (issuertext.Table, error) {
 }
 
 // read reads the table. If that fails, a guard that has seen a token falls back on its node's last read. In a
-// known outage it does so at once, because the logout takes effect nowhere while it waits.
+// known outage it does so at once, because the user's tokens still pass during the read.
 func (r *recordedSettings) read(hasSeenToken bool) (issuertext.Table, error) {
 	mayFallBack := hasSeenToken && r.reader.LastSettings() != nil
-	if mayFallBack && r.reader.ReadTrouble() != nil {
+	if mayFallBack && r.reader.LogOutage() != nil {
 		return r.decode(r.reader.LastSettings()), nil
 	}
 

@@ -25,7 +25,7 @@ func (s *slowSettings) ReadSettings(context.Context) (*issuerrow.Snapshot, error
 }
 
 func (*slowSettings) LastSettings() *issuerrow.Snapshot { return nil }
-func (*slowSettings) ReadTrouble() error                { return nil }
+func (*slowSettings) LogOutage() error                  { return nil }
 
 // burst reads the settings for a hundred concurrent logouts.
 func (s *slowSettings) burst(t *testing.T, recorded *recordedSettings) {

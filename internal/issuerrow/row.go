@@ -118,6 +118,6 @@ type Reader interface {
 	// LastSettings returns the member's latest read, or nil. It does no I/O.
 	LastSettings() *Snapshot
 
-	// ReadTrouble returns the cause of an outage of the database that the member has noticed, or nil. It does no I/O.
-	ReadTrouble() error
+	// LogOutage returns why the member has been unable to read its log for a while, or nil. It does no I/O.
+	LogOutage() error
 }

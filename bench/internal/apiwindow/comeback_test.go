@@ -165,7 +165,7 @@ func TestANamedURLMayBeSeveralWorkers(t *testing.T) {
 }
 
 // Each check takes 10 ms, so a warm-up takes 80 ms of the second for which a worker caches the token.
-func TestAWarmUpShortensNoWindowInSilence(t *testing.T) {
+func TestAWarmUpIsSkippedOrReported(t *testing.T) {
 	measureBehindOneURL := func(t *testing.T, api *apitest.API, workers http.Handler) *report.Result {
 		slow := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			time.Sleep(10 * ms)

@@ -36,7 +36,7 @@ const (
 	// retrySettingsAfter is the pause after a failed write of those rows.
 	retrySettingsAfter = recordSettingsEvery / 10
 
-	// settingsAttempts is how often in a row a replica tries to write rows that other replicas are changing.
+	// settingsAttempts limits the immediate attempts to write those rows when other replicas change them too.
 	settingsAttempts = 3
 )
 
@@ -77,6 +77,9 @@ func (l *Log) ReadSettings(ctx context.Context) (*issuerrow.Snapshot, error) {
 
 // LastSettings implements issuerrow.Reader.
 func (l *Log) LastSettings() *issuerrow.Snapshot { return l.settings.last.Load() }
+
+// LogOutage implements issuerrow.Reader. Unlike ReadTrouble, it ignores a failure to register.
+func (l *Log) LogOutage() error { return l.failure.Load().lasting(l.cfg.Steady()) }
 
 // ClaimsForFollowers reads the table, and returns what a standby sends to its followers.
 func (l *Log) ClaimsForFollowers(ctx context.Context) (map[string]string, error) {

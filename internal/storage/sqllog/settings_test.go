@@ -1,6 +1,7 @@
 package sqllog
 
 import (
+	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -133,5 +134,27 @@ func TestUnchangedSettingsAreNotWrittenAgain(t *testing.T) {
 		}
 		w.change(func() { n.after = forbidWrite })
 		n.SetSettings(t.Context(), own)
+	})
+}
+
+func TestOnlyFailedReadsAreAnOutageOfTheLog(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.start()
+		w.change(func() { n.blocksRenewals = true })
+		time.Sleep(time.Minute)
+		if n.ReadTrouble() == nil || n.LogOutage() != nil {
+			t.Errorf("without renewals, the trouble is %v, and the outage %v", n.ReadTrouble(), n.LogOutage())
+		}
+
+		for _, failure := range []error{errDown, nil} {
+			w.change(func() {
+				n.blocksRenewals = false
+				n.failure = failure
+			})
+			time.Sleep(time.Minute)
+			if outage := n.LogOutage(); !errors.Is(outage, failure) {
+				t.Errorf("the outage is %v, want %v", outage, failure)
+			}
+		}
 	})
 }

@@ -57,7 +57,7 @@ const (
 	readSettings // -> issuer, lifetime in milliseconds, fingerprints, claims
 
 	insertSettings  // issuer, lifetime in milliseconds, fingerprints, claims; conflicts with an existing row
-	replaceSettings // the same, former claims; changes only a row that still has the former claims
+	replaceSettings // those arguments, and the former claims; changes only a row that still has these
 
 	insertCutover // changes nothing unless the database is a subscriber that lacks the row; see cutover.go
 
