@@ -43,7 +43,8 @@ func (c *Client) Probe(ctx context.Context) error {
 //
 // A login right after a logout may give a token that the logout has ended, so Acquire logs in a second time.
 func (c *Client) Acquire(ctx context.Context, at *Replica, user int) (t Token, err error) {
-	for _, replica := range c.Replicas { // The connections so far may all have missed a worker.
+	// Reopen one connection to each URL, so that later tokens can reach other workers.
+	for _, replica := range c.Replicas {
 		replica.Spread().reconnect()
 	}
 

@@ -180,14 +180,14 @@ func TestAWarmUpIsSkippedOrReported(t *testing.T) {
 		r := measureBehindOneURL(t, api, cachingWorker(api, time.Second))
 
 		expectFigure(t, r, "api.window.p50", 989, 1000)
-		if strings.Contains(r.Text(), "used each token") {
+		if strings.Contains(r.Text(), "To reach all workers") {
 			t.Error(r.Text())
 		}
 	})
 	inVirtualTime(t, "several workers are warmed before each", func(t *testing.T) {
 		api := new(apitest.API)
 		r := measureBehindOneURL(t, api, inTurn(api.Replica(0), cachingWorker(api, time.Second)))
-		expectText(t, r.Text(), "the bench used each token for 80 ms")
+		expectText(t, r.Text(), "To reach all workers", "tokens for 80 ms")
 	})
 }
 

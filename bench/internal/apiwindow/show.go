@@ -45,10 +45,10 @@ func (t *Thief) Show(r *report.Result, trials Trials) error {
 	r.Notef("The logout's answer took %s ms (median). Of the first requests after that answer, %s %% passed.",
 		r.Number("api.logout.p50"), r.Number("api.next_passed"))
 	r.Note(t.Resolution())
-	if areMostWarmed := 2*len(t.warmUps) >= len(trials); areMostWarmed {
-		r.Notef("To reach all workers, the bench used each token for %s ms (median) before its logout. If a worker "+
+	if affectsMedian := 2*len(t.warmUps) >= len(trials); affectsMedian {
+		r.Notef("To reach all workers, the bench used %s for %s ms (median) before the logout. If a worker "+
 			"caches a token from its first use, a thief's window can be that much longer.",
-			report.Number(report.Median(t.warmUps)))
+			count(len(t.warmUps), "token"), report.Number(report.Median(t.warmUps)))
 	}
 	t.ShowDoubts(r)
 	return t.conclude(r, trials)

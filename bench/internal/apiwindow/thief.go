@@ -171,8 +171,8 @@ func (t *Thief) try(ctx context.Context, user int, due time.Time) (err error) {
 // replicaOf returns the replica at which a user logs in and out.
 func (t *Thief) replicaOf(user int) int { return (user - 1) % len(t.client.Replicas) }
 
-// isWary reports whether the next trial must allow for several workers behind each URL. The first trial finds out
-// whether there are any, because the further requests make a window less exact.
+// isWary reports whether the next trial must allow for several workers behind each URL. That takes requests which
+// make a window less exact. So the first trial does it, and later ones only once a URL has shown several workers.
 func (t *Thief) isWary() bool { return t.Done() == 0 || t.hasWorkers() }
 
 // hasWorkers reports whether some URL has accepted a token after refusing it.

@@ -36,12 +36,12 @@ func (d *driver) lackOfEvidence(answered int64) error {
 		hasSentLogouts := d.mix[opLogout]+d.mix[opEverywhere] > 0 // tryRoutes sends them even in the shortest run.
 		switch {
 		case hasSentLogouts && d.logouts.Load() == 0:
-			return errors.New("no logout was confirmed, so the run could not judge any; 202 confirms none, " +
-				"so test such a logout with bench propagation")
+			return errors.New("no logout was confirmed, so the run could not judge any; 202 is no confirmation. " +
+				"Test an API that answers 202 with bench propagation")
 		case areTooMany:
 			return fmt.Errorf("%s; see the logs of the API, or lower --rate if the machine is overloaded", description)
 		case d.isSweepUnanswered:
-			return errors.New("the final check got no verdict for any token; see the logs of the API")
+			return errors.New("none of the final checks got a verdict; see the logs of the API")
 		}
 	}
 

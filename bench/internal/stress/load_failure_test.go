@@ -132,6 +132,6 @@ func TestLoadFailsIfTheFinalCheckGetsNoVerdict(t *testing.T) {
 		}
 
 		l.nextStatus.Store("/me", http.StatusServiceUnavailable)
-		l.expectFailure("the final check got no verdict")
+		l.expectFailure("none of the final checks got a verdict")
 	})
 }

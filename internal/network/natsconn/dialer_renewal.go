@@ -38,7 +38,8 @@ func (r Renewal) report(err error) {
 
 func (d *Dialer) noteFiles() { d.files.Store(new(d.Login.digest())) }
 
-// HasNewFiles reports whether the login's files have changed since the lasting connection last tried to connect.
+// HasNewFiles reports whether the login's files have changed since the lasting connection last tried to connect, or was
+// told to reconnect.
 func (d *Dialer) HasNewFiles() bool {
 	used := d.files.Load()
 	return used != nil && *used != d.Login.digest()
