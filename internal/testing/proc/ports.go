@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"time"
 )
 
 // Ports come from below the range that the system hands out, because any connection could take one of those between
@@ -39,10 +40,27 @@ func FreeAddr() (addr string, err error) {
 		if l, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err != nil {
 			continue
 		}
-		if !needsBlock {
-			return l.Addr().String(), l.Close()
+		if needsBlock {
+			ports.leases = append(ports.leases, l)
+			ports.next, ports.end = port+1, port+blockSize
+		} else if err = closeProbe(l); err == nil {
+			return l.Addr().String(), nil
 		}
-		ports.leases, ports.next, ports.end = append(ports.leases, l), port+1, port+blockSize
 	}
 	return "", fmt.Errorf("find a free port: %w", err)
+}
+
+// closeProbe closes a listener, and returns an error if its port still accepts connections. A child process that another
+// goroutine has just forked holds a copy of every socket until it executes its program.
+func closeProbe(l net.Listener) error {
+	if err := l.Close(); err != nil {
+		return err
+	}
+
+	const timeout = 100 * time.Millisecond // Some systems retry a refused connection for seconds.
+	if conn, err := net.DialTimeout("tcp", l.Addr().String(), timeout); err == nil {
+		conn.Close()
+		return fmt.Errorf("a child process still holds %v", l.Addr())
+	}
+	return nil
 }
