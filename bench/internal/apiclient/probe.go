@@ -58,10 +58,17 @@ func (c *Client) Acquire(ctx context.Context, at *Replica, user int) (t Token, e
 			break
 		}
 	}
-	if err == nil && c.survey.Load() == nil {
-		err = c.surveyVariants(ctx, at, t)
+	if err != nil || c.survey.Load() != nil {
+		return t, err
 	}
-	return t, err
+
+	if err := c.surveyVariants(ctx, at, t); err != nil {
+		return t, err
+	}
+	if t.isRenewed() && c.awaitPass(ctx, at, t).Refused() { // The survey's outdated cookie has ended the session.
+		return c.Acquire(ctx, at, user)
+	}
+	return t, nil
 }
 
 func (c *Client) logInPatiently(ctx context.Context, at *Replica, user int) (t Token, err error) {

@@ -64,11 +64,20 @@ func (t Token) asPart(way string) Token {
 	return t
 }
 
+// withOriginalCookies returns a copy of the token as the login has returned it. The copy has a jar of its own.
+func (t Token) withOriginalCookies() Token {
+	t.way = "the login's original cookies"
+	t.jar = &jar{cookies: t.original}
+	return t
+}
+
 // survey is what the client has learnt from its first token.
 type survey struct {
 	token           Token
 	passed, refused []string // These are the ways of the variants, by their fate before the logout.
 	offered         []field  // A check has returned these tokens, which the login had not.
+
+	acceptsOutdated bool // A check has renewed the login's cookies, and the original ones have still passed.
 }
 
 // surveyVariants finds out which variants of a live token pass. Only those can show a logout.
@@ -96,6 +105,14 @@ func (c *Client) surveyVariants(ctx context.Context, at *Replica, t Token) error
 		default:
 			s.refused = append(s.refused, variant.way)
 		}
+	}
+
+	if t.isRenewed() {
+		a := c.persist(ctx, Answer.Failed, func() Answer { return c.Ask(ctx, at, t.withOriginalCookies()) })
+		if a.Unavailable() || a.Status == http.StatusTooManyRequests {
+			return a.Err()
+		}
+		s.acceptsOutdated = a.Accepted()
 	}
 	c.survey.Store(s)
 	return nil
@@ -135,10 +152,7 @@ func (c *Client) waysOf(t Token) []Token {
 func (c *Client) AskEveryWay(ctx context.Context, at *Replica, t Token) (a Answer) {
 	ways := c.waysOf(t)
 	if t.isRenewed() { // This way comes last, because an API may end a session when it sees an outdated cookie.
-		original := t
-		original.way = "the login's original cookies"
-		original.jar = &jar{cookies: t.original}
-		ways = append(ways, original)
+		ways = append(ways, t.withOriginalCookies())
 	}
 
 	// With a fixed number of requests, a balancer that takes turns would show each way to the same replica every time.

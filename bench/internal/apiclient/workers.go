@@ -17,9 +17,15 @@ const overlap = 4
 
 // WarmWorkers sends a live token twice over each connection to each URL, so that every worker's cache holds it. It
 // fails if the token stops passing, because its refusal after a logout would then prove nothing.
+//
+// If checks renew the cookies, it sends the original ones where the API accepts those. A worker may cache each value of
+// a cookie apart, and the thief does not keep the values between the first and the latest.
 func (c *Client) WarmWorkers(ctx context.Context, t Token) error {
+	survey := c.survey.Load()
+	sendsOriginal := survey != nil && survey.acceptsOutdated
+
 	urlsAtOnce, requestsAtOnce := len(c.Replicas), overlap
-	if t.isRenewed() { // Each answer may outdate the cookies of the requests under way.
+	if t.isRenewed() && !sendsOriginal { // Each answer may outdate the cookies of the requests under way.
 		urlsAtOnce, requestsAtOnce = 1, 1
 	}
 
@@ -29,7 +35,11 @@ func (c *Client) WarmWorkers(ctx context.Context, t Token) error {
 		var wasRefused atomic.Bool
 		for _, way := range c.waysOf(t) {
 			err := measure.Parallel(ctx, requestsAtOnce, 2*BalancerConnections, func(int) error {
-				a := c.Ask(ctx, at, way)
+				sent := way
+				if sendsOriginal && !way.isPart {
+					sent = way.withOriginalCookies()
+				}
+				a := c.Ask(ctx, at, sent)
 				if a.Unexpected() {
 					return a.Err()
 				}
@@ -41,7 +51,7 @@ func (c *Client) WarmWorkers(ctx context.Context, t Token) error {
 			}
 		}
 
-		if wasRefused.Load() {
+		if wasRefused.Load() || sendsOriginal {
 			return c.seePass(ctx, at, t)
 		}
 		return nil

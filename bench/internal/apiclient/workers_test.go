@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -18,19 +19,45 @@ import (
 // stickyWorkers is an API with two URLs, each of which gives every new connection to its next worker. Its session is a
 // cookie.
 type stickyWorkers struct {
-	renewsCookie bool // Each accepted check sets a new cookie.
+	renewsCookie bool // Each check sets a new cookie.
+	refusesReuse bool // An outdated cookie is refused.
+	endsOnReuse  bool // That refusal also ends the session.
+
+	mu               sync.Mutex   // mu lets only one check at a time use and renew the cookie.
+	original, latest atomic.Value // These are the session's first and last cookies.
 
 	isLoggedOut atomic.Bool
 	checks      [2 * apiclient.BalancerConnections]atomic.Int64 // These are the checks that each worker has got.
+	hasOriginal [2 * apiclient.BalancerConnections]atomic.Bool  // Each worker notes a check with the first cookie.
 }
 
 func (s *stickyWorkers) worker(i int) http.Handler {
-	login := func(w http.ResponseWriter, _ *http.Request) { apitest.SetCookies(w, "session="+rand.Text()) }
+	renew := func(w http.ResponseWriter) string {
+		cookie := rand.Text()
+		s.latest.Store(cookie)
+		apitest.SetCookies(w, "session="+cookie)
+		return cookie
+	}
+	login := func(w http.ResponseWriter, _ *http.Request) {
+		s.isLoggedOut.Store(false)
+		s.original.Store(renew(w))
+	}
 	return apitest.Routes(login, http.NotFound, func(w http.ResponseWriter, r *http.Request) bool {
 		s.checks[i].Add(1)
 		time.Sleep(time.Millisecond) // No request then overtakes another, and opens a second connection of its pool.
+
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		cookie := apitest.CookieOf(r, "session")
+		if cookie == s.original.Load() {
+			s.hasOriginal[i].Store(true)
+		}
+		if s.refusesReuse && cookie != s.latest.Load() {
+			s.isLoggedOut.CompareAndSwap(false, s.endsOnReuse)
+			return false
+		}
 		if s.renewsCookie {
-			login(w, r)
+			renew(w)
 		}
 		return !s.isLoggedOut.Load()
 	})
@@ -70,10 +97,13 @@ func (s *stickyWorkers) expectAllChecked(t *testing.T, step string) {
 }
 
 func TestEveryConnectionIsWarmedAndCheckedAgain(t *testing.T) {
-	for name, renewsCookie := range map[string]bool{"a fixed cookie": false, "a cookie that checks renew": true} {
+	for name, api := range map[string]*stickyWorkers{
+		"a fixed cookie":                {},
+		"a cookie that checks renew":    {renewsCookie: true},
+		"a cookie that works only once": {renewsCookie: true, refusesReuse: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				api := &stickyWorkers{renewsCookie: renewsCookie}
 				client := api.open(t)
 				token, err := client.Acquire(t.Context(), client.Replicas[0], 1)
 				if err != nil {
@@ -84,6 +114,11 @@ func TestEveryConnectionIsWarmedAndCheckedAgain(t *testing.T) {
 					t.Fatal(err)
 				}
 				api.expectAllChecked(t, "the warm-up")
+				for i := range api.hasOriginal {
+					if !api.refusesReuse && !api.hasOriginal[i].Load() {
+						t.Fatalf("worker %d has not seen the cookie that the thief sends after the logout", i)
+					}
+				}
 
 				api.isLoggedOut.Store(true)
 				if err := client.SeeRefused(t.Context(), token); err != nil {
@@ -93,4 +128,21 @@ func TestEveryConnectionIsWarmedAndCheckedAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestASessionThatEndsOnAnOutdatedCookieIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := &stickyWorkers{renewsCookie: true, refusesReuse: true, endsOnReuse: true}
+		d := apitest.Serve(t, api.worker(0))
+		d.TokenFrom = "cookie:session"
+		client := apitest.Open(t, d)
+
+		token, err := client.Acquire(t.Context(), client.Replicas[0], 1)
+		if err == nil {
+			err = client.WarmWorkers(t.Context(), token)
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	})
 }
