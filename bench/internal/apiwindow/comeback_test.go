@@ -159,7 +159,7 @@ func TestANamedURLMayBeSeveralWorkers(t *testing.T) {
 
 			r := mustMeasure(t, d, s)
 			expectWindow(t, r, 150, 204)
-			expectText(t, r.Text(), "counts as several workers")
+			expectText(t, r.Text(), "counts as several workers", "the true window may be longer")
 		})
 	}
 }

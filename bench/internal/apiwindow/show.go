@@ -177,6 +177,10 @@ func (t *Thief) Resolution() string {
 	if t.client.HasOneURL() {
 		return text
 	}
+	if t.hasWorkers() {
+		return text + " The checks take turns among a URL's workers, " +
+			"so the true window may be longer by the time between two checks at one worker."
+	}
 	return fmt.Sprintf("%s The true window may be shorter by their sum. "+
 		"At the faster replicas, the pause was up to %d times as long.",
 		text, slowPause(1, len(t.client.Replicas)))
