@@ -27,6 +27,19 @@ func addSecondNetwork(p *site.Site, pods []*site.Node) {
 	p.DNS.SetFaults(site.DNSFaults{Views: views})
 }
 
+// addUnlistedPods adds pods that DNS never shows to the running ones. AddNodes lists a pod at once, and a running pod
+// that looked the name up at that moment could find it.
+func addUnlistedPods(p *site.Site, count int) []*site.Node {
+	p.DNS.SetFaults(site.DNSFaults{OnlyServing: true})
+	defer p.DNS.SetFaults(site.DNSFaults{})
+
+	pods := p.AddNodes(count)
+	for _, r := range pods {
+		p.DNS.Unlist(r.IP)
+	}
+	return pods
+}
+
 // expectStall starts the pods. None may serve for the duration d, and each must log a line with all parts.
 func expectStall(p *site.Site, d time.Duration, pods []*site.Node, parts ...string) {
 	p.T.Helper()
@@ -76,11 +89,8 @@ func TestPlatformSecondNetworkIsFoundLate(t *testing.T) {
 	old := p.ColdStart(3)
 	before := p.Good()[0]
 	before.Release()
-	added := p.AddNodes(2)
+	added := addUnlistedPods(p, 2)
 	addSecondNetwork(p, added)
-	for _, r := range added {
-		p.DNS.Unlist(r.IP)
-	}
 	p.Run(added...)
 	for _, r := range added {
 		p.DNS.List(r.IP)
