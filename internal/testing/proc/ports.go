@@ -50,8 +50,8 @@ func FreeAddr() (addr string, err error) {
 	return "", fmt.Errorf("find a free port: %w", err)
 }
 
-// closeProbe closes a listener, and returns an error if its port still accepts connections. A child process that another
-// goroutine has just forked holds a copy of every socket until it executes its program.
+// closeProbe closes a listener, and returns an error if its port still accepts connections. A child process that
+// another goroutine has just forked holds a copy of every socket until it executes its program.
 func closeProbe(l net.Listener) error {
 	if err := l.Close(); err != nil {
 		return err
