@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"rescind/internal/testing/fixtures"
 	"rescind/token/jwe"
 )
 
@@ -60,7 +61,7 @@ func TestDecryptionKeysFromAFile(t *testing.T) {
 		}
 	}
 	write(0o644, decryptionJWK(secret, "dir", "A256GCM"))
-	if _, err := jwe.Load(path); err == nil {
+	if _, err := jwe.Load(path); err == nil && fixtures.HasFileModes {
 		t.Error("a file that everybody can read is accepted")
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"rescind/internal/testing/fixtures"
 )
 
 func TestWrite(t *testing.T) {
@@ -19,10 +21,10 @@ func TestWrite(t *testing.T) {
 		if err != nil || size != int64(len(text)) {
 			t.Fatal(size, err)
 		}
-		got, err := os.ReadFile(path)
-		if info, _ := os.Stat(path); err != nil || string(got) != text || info.Mode().Perm() != mode {
-			t.Errorf("%q with mode %v, %v; want %q with %v", got, info.Mode(), err, text, mode)
+		if got, err := os.ReadFile(path); err != nil || string(got) != text {
+			t.Errorf("%q, %v; want %q", got, err, text)
 		}
+		fixtures.WantMode(t, path, mode)
 	}
 }
 

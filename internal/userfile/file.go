@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"syscall"
 )
@@ -77,8 +78,13 @@ func ReadText(path string, limit int) ([]byte, error) {
 	return content, nil
 }
 
-// ReadPrivate is ReadText for private keys. It refuses a file that its group can write or other users can open.
+// ReadPrivate is ReadText for private keys. It refuses a file that its group can write or other users can open. On
+// Windows it cannot tell: access lists protect files there, and Go reports mode 0666 for every writable file.
 func ReadPrivate(path string, limit int) ([]byte, error) {
+	if runtime.GOOS == "windows" {
+		return ReadText(path, limit)
+	}
+
 	path = Locate(path, "")
 	if info, err := os.Stat(path); err == nil && !info.IsDir() && info.Mode().Perm()&0o027 != 0 {
 		return nil, pathError(path, fmt.Errorf("the file has mode %04o; private keys need 0600", info.Mode().Perm()))
@@ -125,7 +131,17 @@ func Locate(path, dir string) string {
 // its reader reports the missing permission.
 func Exists(path string) bool {
 	_, err := os.Lstat(path)
-	return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) && !errors.Is(err, syscall.EINVAL)
+	return !errors.Is(err, fs.ErrNotExist) && !isImpossiblePath(err)
+}
+
+// isImpossiblePath reports whether err says that no file can have the path. Windows says so of a name with quotes or
+// control characters.
+func isImpossiblePath(err error) bool {
+	const invalidName = syscall.Errno(123) // ERROR_INVALID_NAME
+	if runtime.GOOS == "windows" && errors.Is(err, invalidName) {
+		return true
+	}
+	return errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.EINVAL)
 }
 
 // secretFileName matches names that are too plain to be a secret themselves.

@@ -59,9 +59,10 @@ func TestLocatePrefersThePathAsGiven(t *testing.T) {
 	for _, path := range []string{"both", "etc/both", "etc/beside", "odd ", "odd"} {
 		save(t, path, "")
 	}
+	beside, absolute := filepath.Join("etc", "beside"), userfile.Absolute("/beside")
 	for given, want := range map[string]string{
-		"both": "both", "beside": "etc/beside", "both\r": "both", `"beside"`: "etc/beside", "odd ": "odd ",
-		"missing": "missing", "/beside": "/beside", "": "",
+		"both": "both", "beside": beside, "both\r": "both", `"beside"`: beside, "odd ": "odd ",
+		"missing": "missing", absolute: absolute, "": "",
 	} {
 		if got := userfile.Locate(given, "etc"); got != want {
 			t.Errorf("Locate(%q) = %q, want %q", given, got, want)

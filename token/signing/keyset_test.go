@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"rescind/internal/testing/fixtures"
 	"rescind/token/jwks"
 )
 
@@ -24,9 +25,7 @@ func TestKeysSurviveAFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if info := must(os.Stat(path)); info.Mode().Perm() != 0o600 {
-		t.Errorf("mode %v", info.Mode())
-	}
+	fixtures.WantMode(t, path, 0o600)
 	if entries := must(os.ReadDir(filepath.Dir(path))); len(entries) != 1 {
 		t.Errorf("files left behind: %v", entries)
 	}
@@ -88,6 +87,9 @@ func TestKeyFilesThatAreRefused(t *testing.T) {
 		"too large":       {make([]byte, jwks.MaxBytes+1), 0o600, "larger"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if c.mode != 0o600 {
+				fixtures.NeedFileModes(t)
+			}
 			path := filepath.Join(t.TempDir(), "keys.json")
 			if err := os.WriteFile(path, c.content, c.mode); err != nil {
 				t.Fatal(err)
