@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 
@@ -38,12 +39,23 @@ func lockDir(fs vfs.FS, dir string) (*pebble.Lock, error) {
 	switch {
 	case err == nil:
 		return lock, nil
-	case errors.Is(err, syscall.EAGAIN), errors.Is(err, syscall.EACCES),
-		strings.Contains(err.Error(), "lock held by current process"):
+	case isHeld(err):
 		return nil, fmt.Errorf("%w: %w", ErrLocked, err)
 	default:
 		return nil, fmt.Errorf("lock the data directory: %w", err)
 	}
+}
+
+// isHeld reports whether an attempt to lock failed because another store holds the lock.
+func isHeld(err error) bool {
+	if runtime.GOOS == "windows" {
+		const sharingViolation = syscall.Errno(32) // ERROR_SHARING_VIOLATION
+		if errors.Is(err, sharingViolation) {
+			return true
+		}
+	}
+	byOtherProcess := errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EACCES)
+	return byOtherProcess || strings.Contains(err.Error(), "lock held by current process")
 }
 
 // makeDir creates dir and its missing parents with access for the current user only, and syncs their directory

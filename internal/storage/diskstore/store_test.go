@@ -17,6 +17,7 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
+	"rescind/internal/testing/fixtures"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -86,11 +87,8 @@ func TestDataDirIsPrivateAndItsParentsAreDurable(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	for _, d := range []string{dir, filepath.Dir(dir)} {
-		if info, err := os.Stat(d); err != nil || info.Mode().Perm() != 0o700 {
-			t.Errorf("%s: %v, %v", d, info.Mode(), err)
-		}
-	}
+	fixtures.WantMode(t, dir, 0o700)
+	fixtures.WantMode(t, filepath.Dir(dir), 0o700)
 
 	mem := vfs.NewCrashableMem()
 	deep, err := Open("x/y/z", Options{Logger: quiet, FS: mem})
@@ -108,11 +106,20 @@ func TestDataDirIsPrivateAndItsParentsAreDurable(t *testing.T) {
 	}
 }
 
-func TestOneStorePerDataDir(t *testing.T) {
+func wantLocked(t *testing.T, dirs ...string) {
+	t.Helper()
+	for _, dir := range dirs {
+		if _, err := Open(dir, Options{Logger: quiet}); !errors.Is(err, ErrLocked) {
+			t.Errorf("second open as %s: %v", dir, err)
+		}
+	}
+}
+
+func TestOneStorePerLinkedDataDir(t *testing.T) {
+	fixtures.NeedSymlinks(t)
 	parent := t.TempDir()
-	dir := filepath.Join(parent, "data")
 	t.Chdir(parent)
-	if err := os.Symlink(parent, filepath.Join(parent, "link")); err != nil {
+	if err := os.Symlink(parent, "link"); err != nil {
 		t.Fatal(err)
 	}
 	s, err := Open("link/data", Options{Logger: quiet})
@@ -120,11 +127,19 @@ func TestOneStorePerDataDir(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	for _, name := range []string{dir, "data", "./data/", "link/data", "link/../data"} {
-		if _, err := Open(name, Options{Logger: quiet}); !errors.Is(err, ErrLocked) {
-			t.Errorf("second open as %s: %v", name, err)
-		}
+	wantLocked(t, filepath.Join(parent, "data"), "data", "link/data", "link/../data")
+}
+
+func TestOneStorePerDataDir(t *testing.T) {
+	parent := t.TempDir()
+	dir := filepath.Join(parent, "data")
+	t.Chdir(parent)
+	s, err := Open("data", Options{Logger: quiet})
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer s.Close()
+	wantLocked(t, dir, "data", "./data/")
 	commit(t, s, Batch{Records: []rescind.Record{record(1, far)}})
 	if err := errors.Join(s.Close(), s.Close()); err != nil {
 		t.Fatal(err)
