@@ -45,6 +45,7 @@ type Recording struct {
 	HasRotations   bool // The recording has what .ci/recorder/rotations.go describes.
 	HasFeed        bool // The recording has what .ci/recorder/feed.go describes.
 	HasTentative   bool // The recording has what .ci/recorder/tentative.go describes.
+	HasCopies      bool // The recording has what .ci/recorder/copies.go describes.
 
 	dir string
 }
@@ -70,6 +71,7 @@ func Each(t *testing.T, test func(*testing.T, *Recording)) {
 				HasRotations:   isSince("0.8"),
 				HasFeed:        isSince("0.8"),
 				HasTentative:   isSince("0.10"),
+				HasCopies:      isSince("0.11"),
 				dir:            t.TempDir(),
 			}
 			r.unpack(t, root, release.Commit)
