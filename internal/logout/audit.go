@@ -3,6 +3,7 @@ package logout
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"rescind"
 	"rescind/internal/nodeapi"
@@ -10,8 +11,8 @@ import (
 )
 
 // audit logs who asked for req.Revocation, and the result. The records of req.Before belong to that revocation, and
-// their failure is its failure, so they get no lines of their own.
-func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receipt, err error) {
+// their failure is its failure, so they get no lines of their own. began is when the work began.
+func (s *Service) audit(ctx context.Context, req Request, began time.Time, receipt rescind.Receipt, err error) {
 	if !s.Log.Enabled(ctx, slog.LevelWarn) {
 		return // as for most logouts of a Batch
 	}
@@ -21,6 +22,7 @@ func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receip
 		slog.String("remote", req.Remote),
 		slog.String("scope", req.Scope.String()),
 		slog.String("reason", req.Reason),
+		slog.Float64("took_ms", millis(time.Since(began))), // window_ms leaves out a node that never answers.
 	}
 	stored, refused := req.Action.auditMessages()
 	if !nodeapi.Stored(err) {

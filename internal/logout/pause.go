@@ -71,7 +71,7 @@ func (s *Service) allowForPause(ctx context.Context, req Request) (Request, erro
 		return req, nil
 	}
 	if req.Action != Revoke {
-		s.audit(ctx, req, rescind.Receipt{}, errAbandoned)
+		s.audit(ctx, req, now, rescind.Receipt{}, errAbandoned)
 		return req, errAbandoned
 	}
 	backdate := func(r *rescind.Revocation) {

@@ -246,13 +246,14 @@ func (s *Service) Run(
 ) (Outcome, error) {
 	ctx, cancel := s.detach(ctx, req)
 	defer cancel()
+	began := time.Now()
 	receipt, err := store(ctx)
 	req.Key = cmp.Or(req.Announced, req.Key)
 	if s.Warnings != nil && nodeapi.Stored(err) {
 		noted := s.Warnings.note(req.Key, req.Protocol.HasReceipt, time.Now())
 		receipt.Warnings = s.Warnings.add(noted, slices.Concat(receipt.Warnings, req.ExtraWarnings))
 	}
-	s.audit(ctx, req, receipt, err)
+	s.audit(ctx, req, began, receipt, err)
 	out, err := req.Protocol.answer(receipt, err)
 	if err == nil {
 		err = s.checkParentLooksUp(req.Key)
@@ -283,8 +284,9 @@ func (s *Service) markUsed(ctx context.Context, req Request) {
 	ctx, cancel := s.detach(ctx, req)
 	defer cancel()
 	req.Revocation, req.Action = req.Used, Revoke
+	began := time.Now()
 	receipt, err := s.Node.Revoke(ctx, req.Used, req.Ack)
-	s.audit(ctx, req, receipt, err)
+	s.audit(ctx, req, began, receipt, err)
 }
 
 // detach returns a context that ignores the cancellation of ctx and ends after the timeout of req.
