@@ -3,6 +3,7 @@ package apiclient
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -29,10 +30,11 @@ type Answer struct {
 
 	Sent, Received time.Time
 
-	// Way describes what a check has sent in place of the token, such as "the cookies alone". It is usually empty.
+	// Way describes what a check has sent in place of the token, such as "only cookie:remember". It is usually empty.
 	Way string
 
 	route   *Route
+	request *http.Request
 	at      string // at names the replica or the service that was asked.
 	service string // The service is empty for the API.
 	cause   error  // cause says why Status is 0.
@@ -87,13 +89,13 @@ func (a Answer) advice() string {
 	case a.Status == 0:
 		return a.explainCause()
 	case a.isRedirect() && a.route.isLogout():
-		return "this redirect may lead to a login page, and the bench follows none. " +
+		return "this redirect may lead to a login page, and the bench does not follow it. " +
 			"It has not ended the token, so give the final URL of the route that does, with any CSRF value"
 	case a.isRedirect() && a.route.flag == "check":
-		return "this redirect may lead to a login page, and the bench follows none. " +
+		return "this redirect may lead to a login page, and the bench does not follow it. " +
 			"Give the final URL, or --accept with a text that only a logged-in user gets"
 	case a.isRedirect():
-		return "the bench follows no redirect. Give the final URL"
+		return "the bench follows no redirect of this route. Give the final URL"
 	case a.Status == http.StatusNotFound || a.Status == http.StatusMethodNotAllowed:
 		return "the route does not exist. Give your API's method and path"
 	case a.Status == http.StatusTooManyRequests:
@@ -115,13 +117,24 @@ func (a Answer) explainRefusal() string {
 	case a.route.flag == "login":
 		return "the login is refused; " + loginAdvice
 	case a.route.isLogout():
-		return "the logout is refused. It may need a body after its path, such as token={token}, " +
-			"or a --header with Origin or a CSRF value, such as 'X-CSRF-Token: {cookie:NAME}'"
+		return "the logout is refused. It may need " + a.missingFromLogout() +
+			", or a --header with Origin or a CSRF value, such as 'X-CSRF-Token: {cookie:NAME}'"
 	case a.route.flag == "refresh":
 		return "the refresh is refused. It gets the login's other cookies, and no access token. " +
 			"It may need a body after its path, such as refresh_token={json:refresh_token}, or a --refresh-header"
 	}
 	return "the request is refused. It may need a body after its path, or a --header"
+}
+
+// missingFromLogout names a place of the token that a refused logout has not used.
+func (a Answer) missingFromLogout() string {
+	switch {
+	case !a.route.has(theToken):
+		return "a body after its path, such as token={token}"
+	case a.request.Header.Get(bearer.name) == "":
+		return "--header 'Authorization: Bearer {token}', because a route with {token} gets the token nowhere else"
+	}
+	return "other fields or other credentials"
 }
 
 // explainCause describes why a request got no answer.
@@ -130,8 +143,10 @@ func (a Answer) explainCause() string {
 	switch text := cause.Error(); {
 	case errors.Is(cause, context.DeadlineExceeded):
 		return "the request has timed out"
+	case isForAnotherHost(cause):
+		return text + ". Use a host that is among the certificate's alternative names, or give --insecure"
 	case isBadCertificate(cause):
-		return text + ". Check the URL, or give the certificate's authority with --ca-file"
+		return text + ". Check the URL, give the certificate's authority with --ca-file, or give --insecure"
 	case isNotTLS(cause):
 		return "the server does not speak TLS. Check the URL's scheme"
 	case strings.Contains(text, "malformed") || strings.Contains(text, `"`): // Such errors quote the answer.
@@ -145,6 +160,11 @@ func (a Answer) explainCause() string {
 
 func isBadCertificate(cause error) bool {
 	_, is := errors.AsType[*tls.CertificateVerificationError](cause)
+	return is
+}
+
+func isForAnotherHost(cause error) bool {
+	_, is := errors.AsType[x509.HostnameError](cause)
 	return is
 }
 

@@ -169,8 +169,17 @@ func (c *Client) HasEverywhere() bool { return c.Everywhere != nil }
 // FileTokens returns the number of tokens in --tokens-file, or 0 if users log in.
 func (c *Client) FileTokens() int { return len(c.tokens) }
 
-// Ask sends a token to the route of --check. If that accepts it, the token keeps the answer's cookies.
+// Ask sends a token to the route of --check. If that accepts it, the token keeps the answer's cookies. A part of a
+// login that is redirected also tries the page to which the redirect leads.
 func (c *Client) Ask(ctx context.Context, at *Replica, t Token) Answer {
+	a := c.askOnce(ctx, at, t)
+	if t.isPart() && t.checksWithCookies && a.isRedirect() {
+		return c.askAfterLoginPage(ctx, at.pinned(), t, a)
+	}
+	return a
+}
+
+func (c *Client) askOnce(ctx context.Context, at *Replica, t Token) Answer {
 	a := c.send(ctx, at, c.Check, t)
 	a.Way = t.way
 

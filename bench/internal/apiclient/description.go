@@ -42,6 +42,9 @@ type Description struct {
 	// CAFile has certificates to trust besides the system's. It may be empty.
 	CAFile string
 
+	// Insecure accepts any certificate.
+	Insecure bool
+
 	// Patience is how long the client waits for an API that is starting, or unavailable at a login.
 	Patience time.Duration
 
@@ -75,11 +78,12 @@ BODY follows the rules of --login-body. Routes and headers take these placeholde
     {token}         the token; a request that has it in its route or in Authorization gets it nowhere else
     {json:a.b}      a field in the answer to the login, or else to --check, or else to --before-login
     {header:NAME}   a header of those answers
-    {html:NAME}     an input or meta element in those answers
+    {html:NAME}     an input or meta element in those answers, or a parameter of a link
     {cookie:NAME}   the latest value of a cookie
 
-The bench follows no redirect, runs no script and signs no request. So it cannot measure a logout in two calls, or a
-token that is bound to a key. If the login needs a browser or a second factor, give --tokens-file.
+The bench follows no redirect of a login or a logout, runs no script and signs no request. So it cannot measure a
+logout in two calls, or a token that is bound to a key. If the login needs a browser or a second factor, give
+--tokens-file. The bench ignores HTTP_PROXY and HTTPS_PROXY.
 `
 
 // apiOnly begins the help of each flag that needs --api.

@@ -8,7 +8,8 @@
 //
 // The client is a guest at an API that somebody else runs:
 //
-//   - It calls only the URLs that it was given. It follows no redirect and uses no proxy.
+//   - It calls only the URLs that it was given. It uses no proxy, and follows only the redirect that loginpage.go
+//     describes.
 //   - It reads at most 1 MiB of an answer.
 //   - Its errors name the flag and the cause. They quote no password, no token and no answer's body.
 package apiclient

@@ -30,7 +30,7 @@ func (c *Client) Evidence() []report.Fact {
 		controls += "; --refresh gave a working token"
 	}
 	if len(s.refused) > 0 {
-		controls += "; these did not pass even then: " + strings.Join(s.refused, ", ")
+		controls += "; these did not pass even then: " + strings.Join(s.refused, "; ")
 	}
 	leftOut := "other routes, or replicas that these URLs did not reach"
 	if untried, _ := c.untriedRefresh(); untried != "" {
@@ -89,26 +89,26 @@ func (c *Client) carrierOf(t Token) string {
 	return strings.Join(names, " and ")
 }
 
-// CheckCaveat returns a sentence without its full stop if --check returns a new token outside of a cookie. The thief
+// CheckCaveat returns a clause for the verdict if --check returns a new token outside of a cookie. The thief
 // keeps only cookies, so that token may outlive the logout unseen. Otherwise it returns "".
 func (c *Client) CheckCaveat() string {
 	s := c.survey.Load()
 	if s == nil || len(s.offered) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The new token that --check returns (%s) was not tried", listPlaces(s.offered))
+	return fmt.Sprintf("the new token that --check returns (%s) was not tried", listPlaces(s.offered))
 }
 
-// RefreshCaveat returns a sentence without its full stop if the login returns what may be a refresh token, and
+// RefreshCaveat returns a clause for the verdict if the login returns what may be a refresh token, and
 // --refresh is absent. Otherwise it returns "".
 func (c *Client) RefreshCaveat() string {
 	switch untried, isNamed := c.untriedRefresh(); {
 	case untried == "":
 		return ""
 	case isNamed:
-		return fmt.Sprintf("The refresh token (%s) was not tried", untried)
+		return fmt.Sprintf("the refresh token (%s) was not tried", untried)
 	default:
-		return fmt.Sprintf("What may be a refresh token (%s) was not tried", untried)
+		return fmt.Sprintf("what may be a refresh token (%s) was not tried", untried)
 	}
 }
 

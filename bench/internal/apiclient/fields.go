@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,8 @@ type field struct {
 	place
 	raw   string // A placeholder gets the text as it came.
 	value string // A token has no quotes and no scheme.
+
+	link *url.URL // The text is a parameter of this link. Other fields have nil.
 }
 
 func newField(p place, raw string) field {
@@ -90,12 +93,13 @@ func fieldsOfJSON(path []string, value any) (fields []field) {
 	return fields
 }
 
-// fieldsOfHTML returns the values of a page's input and meta elements.
-func fieldsOfHTML(page []byte) (fields []field) {
+// fieldsOfHTML returns the values of a page's input and meta elements, and then the parameters of its links.
+func fieldsOfHTML(page []byte) []field {
+	var fields, ofLinks []field
 	tokenizer := html.NewTokenizer(bytes.NewReader(page))
 	for tokenizer.Next() != html.ErrorToken {
 		tag := tokenizer.Token()
-		if tag.Data != "input" && tag.Data != "meta" {
+		if tag.Data != "input" && tag.Data != "meta" && tag.Data != "a" {
 			continue
 		}
 
@@ -106,6 +110,23 @@ func fieldsOfHTML(page []byte) (fields []field) {
 		value := cmp.Or(attributes["value"], attributes["content"])
 		if name := attributes["name"]; name != "" && value != "" {
 			fields = append(fields, newField(place{inHTML, name}, value))
+		}
+		ofLinks = append(ofLinks, fieldsOfLink(attributes["href"])...)
+	}
+	return append(fields, ofLinks...)
+}
+
+func fieldsOfLink(href string) (fields []field) {
+	link, err := url.Parse(href)
+	if err != nil {
+		return nil
+	}
+	query := link.Query()
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		f := newField(place{inHTML, name}, query.Get(name))
+		f.link = link
+		if f.raw != "" { // A name without a value may itself be a secret, and errors list the names.
+			fields = append(fields, f)
 		}
 	}
 	return fields

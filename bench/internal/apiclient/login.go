@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 )
 
@@ -171,13 +173,35 @@ func (c *Client) completeValues(
 }
 
 // neededAmong returns the fields that placeholders name. A load holds many sessions, so it keeps no others.
+//
+// A page may give each of its forms and links another value under the same name, so the logout's link comes first.
 func (c *Client) neededAmong(fields []field) (needed []field) {
+	isForOthers := func(f field) bool { return !c.isInLogoutLink(f) }
+	fields = append(slices.DeleteFunc(slices.Clone(fields), isForOthers), fields...)
+
 	for _, p := range c.needed {
 		if f, exists := findField(fields, p); exists {
 			needed = append(needed, f)
 		}
 	}
 	return needed
+}
+
+// isInLogoutLink reports whether the query of --logout needs the field, and the field's link has the path and the fixed
+// parameters of that route.
+func (c *Client) isInLogoutLink(f field) bool {
+	if f.link == nil || !c.Logout.query.has(f.place) {
+		return false
+	}
+
+	wanted, _ := url.ParseQuery(strings.TrimPrefix(c.Logout.query.sample(), "?")) // It skips a malformed parameter.
+	for name := range wanted {
+		if value := wanted.Get(name); value != madeUp && value != f.link.Query().Get(name) {
+			return false
+		}
+	}
+	page := url.URL{Path: c.Check.Path()}
+	return strings.HasSuffix(page.ResolveReference(f.link).Path, c.Logout.Path())
 }
 
 func (c *Client) withVariants(t Token) Token {

@@ -157,7 +157,7 @@ func (d Description) addressesOf(ctx context.Context, u *url.URL) (addrs []strin
 
 // newPool returns a pool that keeps a connection for each request under way, so that few requests pay for a handshake.
 func (d Description) newPool() (*http.Transport, error) {
-	trust, err := TLSConfig(d.CAFile)
+	trust, err := TLSConfig(d.CAFile, d.Insecure)
 	if err != nil {
 		return nil, err
 	}
@@ -172,9 +172,12 @@ func (d Description) newPool() (*http.Transport, error) {
 	}, nil
 }
 
-// TLSConfig returns a configuration that trusts the certificates of --ca-file besides the system's. It returns nil if
-// caFile is empty.
-func TLSConfig(caFile string) (*tls.Config, error) {
+// TLSConfig returns a configuration that trusts the certificates of --ca-file besides the system's, or any
+// certificate with --insecure. It returns nil if neither flag is given.
+func TLSConfig(caFile string, isInsecure bool) (*tls.Config, error) {
+	if isInsecure {
+		return &tls.Config{InsecureSkipVerify: true}, nil // #nosec G402 -- the user has asked for it
+	}
 	if caFile == "" {
 		return nil, nil
 	}

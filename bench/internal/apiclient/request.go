@@ -94,7 +94,7 @@ func (c *Client) addHeaders(request *http.Request, route *Route, t Token) (isAut
 	}
 	for _, h := range c.headers {
 		isOverridden := slices.ContainsFunc(overrides, func(o header) bool { return o.name == h.name })
-		masksPart := t.isPart && h.placesToken() && !h.value.has(theToken)
+		masksPart := t.isPart() && h.placesToken() && !h.value.has(theToken)
 		if !isOverridden && !masksPart {
 			add(h, general)
 		}
@@ -177,6 +177,7 @@ func (a *Answer) receive(pool *http.Transport, request *http.Request) error {
 		return err
 	}
 	defer response.Body.Close()
+	a.request = request
 
 	if a.body, err = io.ReadAll(io.LimitReader(response.Body, maxAnswer+1)); err != nil {
 		return err

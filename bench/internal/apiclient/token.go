@@ -31,8 +31,14 @@ type Token struct {
 
 	variants func() []Token // This function returns the same variants at each call. See [Client.variantsOf].
 	way      string         // The way describes a variant. It is empty for the token itself.
-	isPart   bool           // A variant is a part of the login, so Authorization gets no other part.
+
+	// part identifies a variant that is a part of the login. Unlike the way, it is the same for all logins, although
+	// the names of their cookies may differ.
+	part string
 }
+
+// isPart reports whether the token is a part of a login. Authorization then gets no other part.
+func (t Token) isPart() bool { return t.part != "" }
 
 // String says where the token came from, and never what it is.
 func (t Token) String() string { return t.source }
@@ -40,10 +46,13 @@ func (t Token) String() string { return t.source }
 // Equal reports whether both are the same token.
 func (t Token) Equal(other Token) bool { return t.value == other.value }
 
-// Expiry returns the time in a JWT's claim exp, or the zero time. It verifies nothing.
-func (t Token) Expiry() time.Time {
+// Expiry returns [ExpiryOf] the token, as checks have last renewed it.
+func (t Token) Expiry() time.Time { return ExpiryOf(t.current()) }
+
+// ExpiryOf returns the time in a JWT's claim exp, or the zero time. It verifies nothing.
+func ExpiryOf(token string) time.Time {
 	claims := jwt.MapClaims{}
-	if _, _, err := jwt.NewParser().ParseUnverified(userfile.Token(t.value), claims); err != nil {
+	if _, _, err := jwt.NewParser().ParseUnverified(userfile.Token(token), claims); err != nil {
 		return time.Time{}
 	}
 	exp, err := claims.GetExpirationTime()

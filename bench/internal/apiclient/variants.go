@@ -32,7 +32,8 @@ func (c *Client) variantsOf(t Token) []Token {
 		other.value = f.value
 		other.places = []place{to}
 		other.checksWithCookies = false
-		variants = append(variants, other.asPart(f.place.String()+" in "+to.String()))
+		way := f.place.String() + " in " + to.String()
+		variants = append(variants, other.asPart(way, way))
 	}
 	return variants
 }
@@ -45,28 +46,30 @@ func (c *Client) cookieVariantsOf(t Token) (variants []Token) {
 		all := t.withoutToken()
 		all.jar = t.jar.with()
 		all.checksWithCookies = true
-		variants = append(variants, all.asPart("the cookies alone"))
+		variants = append(variants, all.asPart("all cookies", "only "+listCookies(cookies)))
 	}
 
 	if t.isCookie() && len(cookies) > 1 {
 		alone := t // A balancer's cookie would keep every check at the replica that has got the logout.
 		alone.checksWithCookies = false
 		others := t.withoutToken() // A cookie for "remember me" may open a new session.
-		variants = append(variants, alone.asPart("the token's cookie alone"))
-		variants = append(variants, others.asPart("the other cookies alone"))
+		variants = append(variants, alone.asPart("the token's cookie", "only "+c.carrierOf(t)))
+		variants = append(variants, others.asPart("the other cookies", "only "+listCookies(others.jar.all())))
 	}
 	return variants
 }
 
-func (t Token) asPart(way string) Token {
+func (t Token) asPart(part, way string) Token {
+	t.part = part
 	t.way = way
-	t.isPart = true
 	return t
 }
 
+func listCookies(cookies []cookie) string { return listPlaces(fieldsOfCookies(cookies)) }
+
 // withOriginalCookies returns a copy of the token as the login has returned it. The copy has a jar of its own.
 func (t Token) withOriginalCookies() Token {
-	t.way = "the login's original cookies"
+	t.way = "the login's original cookies (" + listCookies(t.original) + ")"
 	t.jar = &jar{cookies: t.original}
 	return t
 }
@@ -75,6 +78,7 @@ func (t Token) withOriginalCookies() Token {
 type survey struct {
 	token           Token
 	passed, refused []string // These are the ways of the variants, by their fate before the logout.
+	usableParts     []string // These are the parts of the variants that have passed.
 	offered         []field  // A check has returned these tokens, which the login had not.
 
 	acceptsOutdated bool // A check has renewed the login's cookies, and the original ones have still passed.
@@ -100,6 +104,7 @@ func (c *Client) surveyVariants(ctx context.Context, at *Replica, t Token) error
 		switch {
 		case a.Accepted():
 			s.passed = append(s.passed, variant.way)
+			s.usableParts = append(s.usableParts, variant.part)
 		case a.Unavailable() || a.Status == http.StatusTooManyRequests:
 			return a.Err()
 		default:
@@ -140,7 +145,7 @@ func (c *Client) waysOf(t Token) []Token {
 		return ways
 	}
 	for _, variant := range t.variants() {
-		if slices.Contains(s.passed, variant.way) {
+		if slices.Contains(s.usableParts, variant.part) {
 			ways = append(ways, variant)
 		}
 	}

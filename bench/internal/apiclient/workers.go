@@ -21,6 +21,8 @@ const overlap = 4
 // If checks renew the cookies, it sends the original ones where the API accepts those. A worker may cache each value of
 // a cookie apart, and the thief does not keep the values between the first and the latest.
 func (c *Client) WarmWorkers(ctx context.Context, t Token) error {
+	c.WarmVariants(ctx, t) // A cookie for "remember me" may work only once, so it goes first without any overlap.
+
 	survey := c.survey.Load()
 	sendsOriginal := survey != nil && survey.acceptsOutdated
 
@@ -36,7 +38,7 @@ func (c *Client) WarmWorkers(ctx context.Context, t Token) error {
 		for _, way := range c.waysOf(t) {
 			err := measure.Parallel(ctx, requestsAtOnce, 2*BalancerConnections, func(int) error {
 				sent := way
-				if sendsOriginal && !way.isPart {
+				if sendsOriginal && !way.isPart() {
 					sent = way.withOriginalCookies()
 				}
 				a := c.Ask(ctx, at, sent)
@@ -78,9 +80,7 @@ func (c *Client) SeeRefused(ctx context.Context, t Token) error {
 			a := c.persist(ctx, Answer.Failed, func() Answer { return c.AskEveryWay(ctx, at.Spread(), t) })
 			switch {
 			case a.Accepted():
-				return fmt.Errorf("%w at %s at the end of the run, so it has not ended. "+
-					"A worker may have missed or forgotten the logout, a new login may revive old tokens, "+
-					"or the earlier refusals came from a rate limit", ErrWorksAgain, at.Name)
+				return fmt.Errorf("%w at %s at the end of the run, so it has not ended", ErrWorksAgain, at.Name)
 			case !a.Refused():
 				return a.Err()
 			}

@@ -74,7 +74,7 @@ func TestTheRefreshToken(t *testing.T) {
 	inVirtualTime(t, "ends by its cookie", func(t *testing.T) {
 		r := mustMeasure(t, (&refreshingAPI{cookiePath: "/"}).serve(t), fewLogouts)
 		expectFigure(t, r, "api.renewed", 0, 0)
-		expectText(t, r.Conclusion, "The refresh token was refused.")
+		expectText(t, r.Conclusion, "the refresh token was refused.")
 	})
 	inVirtualTime(t, "ends by the logout's body", func(t *testing.T) {
 		d := (&refreshingAPI{cookiePath: "/again"}).serve(t)
@@ -85,7 +85,7 @@ func TestTheRefreshToken(t *testing.T) {
 	inVirtualTime(t, "is named if it was not tried", func(t *testing.T) {
 		d := new(refreshingAPI).serve(t)
 		d.Refresh = ""
-		expectText(t, mustMeasure(t, d, oneLogout).Conclusion, "The refresh token (json:refresh) was not tried")
+		expectText(t, mustMeasure(t, d, oneLogout).Conclusion, "the refresh token (json:refresh) was not tried")
 	})
 	inVirtualTime(t, "must work before a logout", func(t *testing.T) {
 		api := new(refreshingAPI)
@@ -193,7 +193,7 @@ func TestAWarmUpIsSkippedOrReported(t *testing.T) {
 
 func TestAVariantThatPassesDoesNotHideWorkers(t *testing.T) {
 	s := newSighting()
-	for i, way := range []string{"", "the cookies alone", ""} {
+	for i, way := range []string{"", "only cookie:s", ""} {
 		if s.state().isMixed {
 			t.Fatalf("the URL is mixed after %d answers", i)
 		}

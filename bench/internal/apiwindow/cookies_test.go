@@ -101,18 +101,18 @@ func TestATokenThatEachCheckReplaces(t *testing.T) {
 		expectWindow(t, mustMeasure(t, serve(t, true), oneLogout), 0, 0)
 	})
 	inVirtualTime(t, "and leaves alive", func(t *testing.T) {
-		expectLivesOn(t, serve(t, false), "got in with the login's original cookies")
+		expectLivesOn(t, serve(t, false), "got in with the login's original cookies (cookie:s)")
 	})
 }
 
 func TestTheThiefTriesEachPartOfALogin(t *testing.T) {
 	inVirtualTime(t, "a session beside a bearer token", func(t *testing.T) {
-		expectLivesOn(t, apitest.Serve(t, new(apitest.API).WithForgottenSession()), "got in with the cookies alone")
+		expectLivesOn(t, apitest.Serve(t, new(apitest.API).WithForgottenSession()), "got in with only cookie:session")
 	})
 	inVirtualTime(t, "the same with a header of the user's", func(t *testing.T) {
 		d := apitest.Serve(t, new(apitest.API).WithForgottenSession())
 		d.Headers = []string{"Authorization: Bearer {token}"}
-		expectLivesOn(t, d, "got in with the cookies alone")
+		expectLivesOn(t, d, "got in with only cookie:session")
 	})
 	inVirtualTime(t, "the same at one of two replicas that take turns", func(t *testing.T) {
 		api := new(apitest.API)
@@ -143,7 +143,7 @@ func TestTheThiefTriesEachPartOfALogin(t *testing.T) {
 			return api.accepts(w, r) || r.Header.Get("Cookie") == "remember=ada"
 		}
 		d := apitest.Serve(t, apitest.Routes(api.loginWith("remember=ada"), api.logout, remembers))
-		expectLivesOn(t, d, "got in with the other cookies alone")
+		expectLivesOn(t, d, "got in with only cookie:remember")
 	})
 	inVirtualTime(t, "the token without a balancer's cookie", func(t *testing.T) {
 		api := &cookieAPI{}
@@ -152,7 +152,7 @@ func TestTheThiefTriesEachPartOfALogin(t *testing.T) {
 			return api.accepts(w, r) || reachesStaleReplica
 		}
 		d := apitest.Serve(t, apitest.Routes(api.loginWith("replica=1"), api.logout, sticky))
-		expectLivesOn(t, d, "got in with the token's cookie alone")
+		expectLivesOn(t, d, "got in with only cookie:s.")
 	})
 	inVirtualTime(t, "a session that the bearer token has opened", func(t *testing.T) {
 		api := &cookieAPI{}
@@ -168,7 +168,7 @@ func TestTheThiefTriesEachPartOfALogin(t *testing.T) {
 			return true
 		}
 		d := apitest.Serve(t, apitest.Routes(api.Replica(0).ServeHTTP, logout, opens))
-		expectLivesOn(t, d, "got in with the cookies alone")
+		expectLivesOn(t, d, "got in with only cookie:s.")
 	})
 }
 

@@ -5,10 +5,11 @@
 // refusal, on this process's clock. Behind a load balancer, a refusal proves nothing about the other replicas, so the
 // window ends at the last acceptance.
 //
-// A named URL may be several workers too. The first trial looks for them over many connections. Once a URL has accepted
-// a token after refusing it, it needs as many refusals in a row as a balancer does.
+// A named URL may be several workers too. The first trial looks for them over many connections, and so does every
+// fourth while no token has outlived its logout. Once a URL has accepted a token after refusing it, it needs as many
+// refusals in a row as a balancer does.
 //
-// A [Thief] makes trials on a schedule, and [Thief.Show] reports them.
+// A [Thief] makes trials on a schedule, and [Thief.Show] reports them. The file verdict.go decides what they mean.
 //
 // # Resolution and load
 //

@@ -102,26 +102,27 @@ func (a *pairAPI) serve(t *testing.T) apiclient.Description {
 }
 
 func TestAThiefWhoRefreshesBeforeTheLogout(t *testing.T) {
-	const escapes = "Warning: a thief who refreshes before the logout keeps access"
-	const isStopped = "The token never passed after its logout's answer"
+	const escapes = "failed: a thief who refreshes before the logout keeps access"
+	const isStopped = "The token was never accepted after its logout's answer"
 
 	for name, test := range map[string]struct {
-		api  *pairAPI
-		want string
+		api      *pairAPI
+		want     string
+		mustFail bool
 	}{
-		"outlives a logout of one pair":  {&pairAPI{}, escapes},
-		"waits for a token that differs": {&pairAPI{hasNoIDs: true}, escapes},
-		"takes over a rotating session":  {&pairAPI{rotates: true, endsSession: true}, "--refresh still gave"},
-		"keeps only an access token":     {&pairAPI{endsSession: true, delay: time.Hour}, "new token still worked"},
-		"ends with the session":          {&pairAPI{endsSession: true}, isStopped},
-		"ends when reuse is detected":    {&pairAPI{rotates: true, detectsReuse: true}, isStopped},
-		"has a longer window":            {&pairAPI{endsSession: true, delay: 150 * ms}, "new token still worked for 1"},
+		"outlives a logout of one pair":  {&pairAPI{}, escapes, true},
+		"waits for a token that differs": {&pairAPI{hasNoIDs: true}, escapes, true},
+		"takes over a rotating session":  {&pairAPI{rotates: true, endsSession: true}, "--refresh still gave", true},
+		"keeps only an access token":     {&pairAPI{endsSession: true, delay: time.Hour}, "worked 300ms after", true},
+		"ends with the session":          {&pairAPI{endsSession: true}, isStopped, false},
+		"ends when reuse is detected":    {&pairAPI{rotates: true, detectsReuse: true}, isStopped, false},
+		"has a longer window":            {&pairAPI{endsSession: true, delay: 150 * ms}, "worked for 1", false},
 	} {
 		inVirtualTime(t, name, func(t *testing.T) {
 			r, err := measureOnce(t, test.api.serve(t))
 			expectText(t, r.Conclusion, test.want)
 			expectText(t, r.Text(), "before one more logout")
-			if hasWarning := strings.HasPrefix(r.Conclusion, escapes); err != nil || hasWarning == (test.want == isStopped) {
+			if strings.HasPrefix(r.Conclusion, escapes) != test.mustFail || (err != nil) != test.mustFail {
 				t.Errorf("the error is %v, and the verdict is %q", err, r.Conclusion)
 			}
 			if isQualified := strings.Contains(r.Text(), "access token alone"); isQualified == (test.want == isStopped) {

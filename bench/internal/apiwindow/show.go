@@ -2,6 +2,7 @@ package apiwindow
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,13 +14,42 @@ import (
 // maxRows is how many replicas the table lists. The plot has all of them.
 const maxRows = 8
 
-// Show reports the thief's trials, of which there must be at least one. It returns an error if a replica has
-// accepted a token after the timeout or at the end of the run, or if --refresh has given a working one.
+// Show reports the thief's trials, of which there must be at least one. It returns the verdict as an error if the
+// thief has kept access.
 func (t *Thief) Show(r *report.Result, trials Trials) error {
+	t.showFigures(r, trials)
+
+	text, hasFailed := t.factsOf(trials).verdict()
+	if hasFailed {
+		return r.Fail(errors.New(text))
+	}
+	r.Conclusion = text
+	return nil
+}
+
+func (t *Thief) factsOf(trials Trials) facts {
+	return facts{
+		check:         t.client.Check.String(),
+		timeout:       t.timeout,
+		replicas:      len(t.client.Replicas),
+		hasWorkers:    t.hasWorkers(),
+		hasRefresh:    t.client.HasRefresh(),
+		trials:        trials,
+		summary:       t.Summary(trials),
+		pace:          t.pace,
+		isExhausted:   t.exhausted != nil,
+		revival:       t.revival,
+		early:         t.early,
+		checkCaveat:   t.client.CheckCaveat(),
+		refreshCaveat: t.client.RefreshCaveat(),
+	}
+}
+
+func (t *Thief) showFigures(r *report.Result, trials Trials) {
 	r.Set("api.logouts", float64(len(trials)))
 	r.Evidence = append(t.client.Evidence(), t.describeChecks(trials))
 	if t.revival != nil { // The refusals did not last, so the trials' windows are too short.
-		return r.Fail(t.revival)
+		return
 	}
 
 	windows := t.Windows(trials)
@@ -51,7 +81,28 @@ func (t *Thief) Show(r *report.Result, trials Trials) error {
 			count(len(t.warmUps), "token"), report.Number(report.Median(t.warmUps)))
 	}
 	t.ShowDoubts(r)
-	return t.conclude(r, trials)
+}
+
+// Summary states the median of windows that have all ended, without a full stop. It says that the token "still worked"
+// only where checks passed after the logout's answer. Otherwise the time is an upper bound, made mostly of round trips.
+func (t *Thief) Summary(trials Trials) string {
+	where, who := "the slowest replica", "Every replica"
+	if t.client.HasOneURL() {
+		where, who = "this URL", "This URL"
+	}
+	windows := t.Windows(trials)
+	untilRefused := func(trial Trial) time.Duration { return trial.Refused }
+	refusals := t.distribution("", trials, untilRefused, Trial.IsNeverRefused)
+	bound := fmt.Sprintf("%s refused it within %s ms", who, cell(refusals, 0.5))
+
+	switch outlived := trials.count(Trial.hasOutlivedAnswer); {
+	case outlived == 0:
+		return "The token was never accepted after its logout's answer. " + bound
+	case 2*outlived <= len(trials):
+		return fmt.Sprintf("The token still worked after the answer to %s, and the longest window was %s ms. %s",
+			count(outlived, "logout"), cell(windows, 1), bound)
+	}
+	return fmt.Sprintf("After a logout, the token still worked for %s ms at %s", cell(windows, 0.5), where)
 }
 
 func (t *Thief) describeChecks(trials Trials) report.Fact {
@@ -134,7 +185,7 @@ func (t *Thief) table(slowest report.Distribution, trials Trials) report.Table {
 // tableTitle says what the table's times are, so that a reader does not take a short window for an all-clear.
 func (t *Thief) tableTitle(trials Trials) string {
 	switch {
-	case trials.count(Trial.isRenewed) > 0 || t.describeEarlyAccess(trials) != "":
+	case trials.count(Trial.isRenewed) > 0 || t.factsOf(trials).earlyAccess() != "":
 		return "The window in ms, for the login's access token alone; a thief who refreshes keeps access for longer"
 	case t.client.HasOneURL():
 		return "The window in ms, from a logout's request until the last check that passed"

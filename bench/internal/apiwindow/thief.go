@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,9 @@ const (
 	// maxTrials is how many trials may overlap at all. Further logouts are late.
 	maxTrials = 200
 
+	// waryEvery is how often a trial looks for workers again, while no token has outlived its logout.
+	waryEvery = 4
+
 	// maxDelay is how long after the schedule's duration a late logout may still begin, if logouts overlap.
 	maxDelay = time.Second
 
@@ -39,6 +43,9 @@ type Schedule struct {
 
 	// Overlap lets a logout begin while earlier tokens are still followed. One account's logouts never overlap.
 	Overlap bool
+
+	// OneWorkerEach states that each URL is one process, so later trials need not look for workers again.
+	OneWorkerEach bool
 }
 
 // Thief makes trials at one API. Its methods must not be called concurrently.
@@ -49,6 +56,7 @@ type Thief struct {
 	users   int             // This many users have been used.
 	running atomic.Int64    // This many trials are following their token.
 	isMixed []atomic.Bool   // Each is true once that URL has accepted a token after refusing it.
+	pace    time.Duration   // The latest run has needed this long for each logout.
 	revival error           // Confirm sets this error if a logged-out token works again.
 	early   *Trial          // Confirm sets this trial, in which the thief has refreshed before the logout.
 
@@ -83,7 +91,7 @@ func (t *Thief) Prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	t.first, err = t.steal(ctx, 1, t.isWary())
+	t.first, err = t.steal(ctx, 1, true)
 	return err
 }
 
@@ -115,7 +123,7 @@ func (t *Thief) Run(ctx context.Context, s Schedule) (Trials, error) {
 		t.users++
 		user := t.users
 		group.Go(func() error {
-			err := t.try(trialsCtx, user, due)
+			err := t.try(trialsCtx, s, user, due)
 			if err == nil { // After an error the slot stays taken, so that no further trial begins.
 				<-slots
 			}
@@ -126,13 +134,16 @@ func (t *Thief) Run(ctx context.Context, s Schedule) (Trials, error) {
 	if err := cmp.Or(group.Wait(), ctx.Err(), t.checkFailures()); err != nil {
 		return nil, err
 	}
-	return t.trials[earlier:], nil
+	trials := t.trials[earlier:]
+	t.pace = max(time.Since(began)/time.Duration(max(1, len(trials))), time.Second/time.Duration(s.Rate))
+	return trials, nil
 }
 
 // try makes one trial, and records its outcome.
-func (t *Thief) try(ctx context.Context, user int, due time.Time) (err error) {
+func (t *Thief) try(ctx context.Context, s Schedule, user int, due time.Time) (err error) {
 	started := time.Now()
-	isWary := t.isWary() || user == 1
+	looksAgain := !s.OneWorkerEach && user%waryEvery == 1 && t.isAllClear()
+	isWary := t.isWary() || user == 1 || looksAgain
 	token := t.first
 	if user > 1 {
 		token, err = t.steal(ctx, user, isWary)
@@ -172,8 +183,15 @@ func (t *Thief) try(ctx context.Context, user int, due time.Time) (err error) {
 func (t *Thief) replicaOf(user int) int { return (user - 1) % len(t.client.Replicas) }
 
 // isWary reports whether the next trial must allow for several workers behind each URL. That takes requests which
-// make a window less exact. So the first trial does it, and later ones only once a URL has shown several workers.
+// make a window less exact. So the first trial does it, and all later ones only once a URL has shown several workers.
 func (t *Thief) isWary() bool { return t.Done() == 0 || t.hasWorkers() }
+
+// isAllClear reports whether no token has passed after its logout's answer. There is then no window that a search for
+// workers could shorten.
+func (t *Thief) isAllClear() (is bool) {
+	t.update(func() { is = !slices.ContainsFunc(t.trials, Trial.hasOutlivedAnswer) })
+	return is
+}
 
 // hasWorkers reports whether some URL has accepted a token after refusing it.
 func (t *Thief) hasWorkers() bool {

@@ -132,7 +132,7 @@ func TestTheWindowCountsFromTheLogoutsRequest(t *testing.T) {
 
 		expectWindow(t, r, 50, 51)
 		expectFigure(t, r, "api.logout.p50", 400, 400)
-		expectText(t, r.Conclusion, "never passed after its logout's answer. Every replica refused it within 5")
+		expectText(t, r.Conclusion, "never accepted after its logout's answer. Every replica refused it within 5")
 		expectFigure(t, r, "api.next_passed", 0, 0)
 	})
 	inVirtualTime(t, "the answer comes before one of four replicas", func(t *testing.T) {
@@ -182,7 +182,7 @@ func TestBehindABalancerTheWindowEndsAtTheLastAcceptance(t *testing.T) {
 	inVirtualTime(t, "no check passes", func(t *testing.T) {
 		r := mustMeasure(t, apitest.Serve(t, new(apitest.API).Replica(0)), fewLogouts)
 		expectWindow(t, r, 0, 0)
-		expectText(t, r.Conclusion, "never passed after its logout's answer. This URL refused it within")
+		expectText(t, r.Conclusion, "never accepted after its logout's answer. This URL refused it within")
 		expectText(t, r.Text(), "until the last check that passed")
 	})
 }

@@ -46,6 +46,8 @@ func (t Trial) IsNeverRefused() bool { return slices.Contains(t.Never, true) }
 
 func (t Trial) isRenewed() bool { return t.Renewed }
 
+func (t Trial) hasOutlivedAnswer() bool { return t.HasOutlivedAnswer }
+
 // Trials are finished trials, in the order of their ends.
 type Trials []Trial
 
@@ -63,6 +65,16 @@ func (trials Trials) longestWindow() (longest time.Duration) {
 		longest = max(longest, t.Window())
 	}
 	return longest
+}
+
+// endlessReplicas counts the replicas that have accepted some token after the timeout.
+func (trials Trials) endlessReplicas() (n int) {
+	for i := range trials[0].Never {
+		if slices.ContainsFunc(trials, func(t Trial) bool { return t.Never[i] }) {
+			n++
+		}
+	}
+	return n
 }
 
 // otherWay returns the first [Trial.Way] that is not empty.

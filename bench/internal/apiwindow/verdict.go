@@ -1,115 +1,181 @@
 package apiwindow
 
-// This file words the last line of a run.
+// This file decides the last line of a run, and with it the exit code.
 
 import (
-	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 )
 
-// conclude gives the verdict, and returns it as an error if the thief still has access.
-func (t *Thief) conclude(r *report.Result, trials Trials) error {
-	logouts := count(len(trials), "logout")
-	isEndless := trials.count(Trial.IsNeverRefused) > 0
-	renewed := trials.count(Trial.isRenewed)
+// enoughLogouts is the number of logouts below which a run that has found no fault calls them too few.
+const enoughLogouts = 20
 
-	var remarks string
-	if way := trials.otherWay(); way != "" {
-		remarks = ". The thief got in with " + way
-	}
-	if isEndless && t.hasWorkers() {
-		remarks += ". It passed again after a refusal: a worker may have missed the logout, " +
-			"or a request under way may have saved the session again"
-	}
-	if caveat := t.client.CheckCaveat(); caveat != "" {
-		remarks += ". " + caveat
-	}
-	switch caveat := t.client.RefreshCaveat(); {
-	case caveat != "":
-		remarks += ". " + caveat + "; see --refresh"
-	case t.client.HasRefresh() && renewed == 0:
-		remarks += ". The refresh token was refused"
-	case renewed > 0 && isEndless:
-		remarks += ". The refresh token outlives the logout too"
-	}
+// facts are all that a verdict rests on.
+type facts struct {
+	check    string // This is the route of --check.
+	timeout  time.Duration
+	replicas int
 
-	switch {
-	case isEndless:
-		return r.Fail(errors.New(t.describeEndless(trials) + remarks))
-	case renewed > 0:
-		return r.Fail(fmt.Errorf("the refresh token outlives the logout: it gave a working token after %d of %s%s",
-			renewed, logouts, remarks))
-	}
-	r.Conclusion = fmt.Sprintf("%s (median of %s)%s.", t.Summary(trials), logouts, remarks)
-	if access := t.describeEarlyAccess(trials); access != "" {
-		r.Conclusion = fmt.Sprintf("Warning: a thief who refreshes before the logout keeps access: %s. "+
-			"The rest holds for the login's own tokens. %s", access, r.Conclusion)
-	}
-	return nil
+	hasWorkers bool // Some URL has accepted a token after refusing it.
+	hasRefresh bool
+
+	trials      Trials
+	summary     string        // This is [Thief.Summary] of the trials.
+	pace        time.Duration // The run has needed this long for each logout.
+	isExhausted bool          // The accounts or tokens have run out.
+
+	revival error  // This error is nil unless a logged-out token has passed at the end of the run.
+	early   *Trial // This trial is nil unless the thief has refreshed before one more logout.
+
+	checkCaveat, refreshCaveat string // Each names a token that was not tried, or is empty.
 }
 
-// describeEarlyAccess says what a refresh before the logout has gained the thief. It returns "" if that is nothing.
-func (t *Thief) describeEarlyAccess(trials Trials) string {
-	switch early := t.early; {
+// verdict returns at most four sentences: one or two with the result, one with what it covers, and one with the next
+// step. The run has failed if the thief has kept access.
+func (f facts) verdict() (text string, hasFailed bool) {
+	var result, next string
+	renewed := f.trials.count(Trial.isRenewed)
+	hasFailed = true
+
+	switch {
+	case f.revival != nil:
+		result = f.revival.Error()
+		next = "Look for a worker that misses or forgets logouts, a login that revives old tokens, " +
+			"or a rate limit that caused the earlier refusals"
+	case f.trials.count(Trial.IsNeverRefused) > 0:
+		result = f.describeEndless() + f.describeWay()
+		next = f.adviseOnEndless()
+	case renewed > 0:
+		result = fmt.Sprintf("the refresh token outlives the logout: it gave a working token after %d of %s%s",
+			renewed, f.logouts(), f.describeWay())
+		next = "Make the logout end the refresh token too"
+	case f.early != nil && (f.early.Renewed || f.early.IsNeverRefused()):
+		result = "a thief who refreshes before the logout keeps access: " + f.earlyAccess()
+		next = "Make the logout end the whole session, with every token that a refresh has given"
+	default:
+		hasFailed = false
+		result = f.describeWindow()
+		next = f.adviseOnGaps()
+	}
+	return fmt.Sprintf("%s. %s. %s.", result, f.coverage(hasFailed), next), hasFailed
+}
+
+func (f facts) logouts() string { return count(len(f.trials), "logout") }
+
+func (f facts) describeEndless() string {
+	subject, object := "the token", "this token"
+	if f.trials.otherWay() != "" {
+		subject, object = "a part of the login", "the whole login"
+	}
+	outcome := fmt.Sprintf("%s still worked %v after %d of %s",
+		subject, f.timeout, f.trials.count(Trial.IsNeverRefused), f.logouts())
+
+	hasEndedSomewhere := func(trial Trial) bool { return slices.Contains(trial.Never, false) }
+	switch {
+	case f.trials.count(hasEndedSomewhere) == 0:
+		outcome = fmt.Sprintf("the logout does not end %s, or needs a longer --time-out: %s", object, outcome)
+	case f.replicas == 1:
+		outcome = "some logouts do not end their token, or need a longer --time-out: " + outcome
+	default:
+		outcome += fmt.Sprintf(", at %d of %d replicas", f.trials.endlessReplicas(), f.replicas)
+	}
+
+	if f.trials.count(Trial.isRenewed) > 0 {
+		outcome += ", and the refresh token outlives the logout too"
+	}
+	return outcome
+}
+
+// describeWay returns a second sentence if the thief has got in with something else than the token.
+func (f facts) describeWay() string {
+	if way := f.trials.otherWay(); way != "" {
+		return ". The thief got in with " + way
+	}
+	return ""
+}
+
+func (f facts) adviseOnEndless() string {
+	if f.hasWorkers {
+		return "It passed again after a refusal, so look for a worker that misses logouts, " +
+			"or a request under way that saves the session again"
+	}
+	return "Make the logout end it on every server, or raise --time-out to see whether a cache expires later"
+}
+
+// earlyAccess says what a refresh before the logout has gained the thief. It returns "" if that is nothing.
+func (f facts) earlyAccess() string {
+	switch early := f.early; {
 	case early == nil:
 		return ""
 	case early.Renewed:
-		return "--refresh still gave that thief a working token"
+		return "after the logout, --refresh still gave that thief a working token"
 	case early.IsNeverRefused():
-		return fmt.Sprintf("the new token still worked %v after the logout", t.timeout)
-	case early.HasOutlivedAnswer && early.Window() > trials.longestWindow():
+		return fmt.Sprintf("the new token still worked %v after the logout", f.timeout)
+	case early.HasOutlivedAnswer && early.Window() > f.trials.longestWindow():
 		return fmt.Sprintf("the new token still worked for %s ms", report.Number(measure.Millis(early.Window())))
 	}
 	return ""
 }
 
-// Summary states the median of windows that have all ended, without a full stop. It says that the token "still worked"
-// only where checks passed after the logout's answer. Otherwise the time is an upper bound, made mostly of round trips.
-func (t *Thief) Summary(trials Trials) string {
-	where, who := "the slowest replica", "Every replica"
-	if t.client.HasOneURL() {
-		where, who = "this URL", "This URL"
+// describeWindow adds its remarks to the summary's last sentence, because the summary may have two.
+func (f facts) describeWindow() string {
+	text := fmt.Sprintf("%s (median of %s)", f.summary, f.logouts())
+	if way := f.trials.otherWay(); way != "" {
+		text += "; the thief got in with " + way
 	}
-	windows := t.Windows(trials)
-	untilRefused := func(trial Trial) time.Duration { return trial.Refused }
-	refusals := t.distribution("", trials, untilRefused, Trial.IsNeverRefused)
-	bound := fmt.Sprintf("%s refused it within %s ms", who, cell(refusals, 0.5))
-
-	switch outlived := trials.count(func(trial Trial) bool { return trial.HasOutlivedAnswer }); {
-	case outlived == 0:
-		return "The token never passed after its logout's answer. " + bound
-	case 2*outlived <= len(trials):
-		return fmt.Sprintf("The token still worked after the answer to %s, and the longest window was %s ms. %s",
-			count(outlived, "logout"), cell(windows, 1), bound)
+	if f.hasRefresh {
+		text += "; the refresh token was refused"
 	}
-	return fmt.Sprintf("After a logout, the token still worked for %s ms at %s", cell(windows, 0.5), where)
+	if access := f.earlyAccess(); access != "" {
+		text += "; when the thief refreshed before a logout, " + access
+	}
+	return text
 }
 
-func (t *Thief) describeEndless(trials Trials) string {
-	subject, object := "the token", "this token"
-	if trials.otherWay() != "" {
-		subject, object = "a part of the login", "the whole login"
+func (f facts) coverage(hasFailed bool) string {
+	text := "This covers only " + f.check + ": other routes and rare faults were not excluded"
+	if hasFailed {
+		text = "The run checked only " + f.check
 	}
-	outcome := fmt.Sprintf("%s still worked %v after %d of %s",
-		subject, t.timeout, trials.count(Trial.IsNeverRefused), count(len(trials), "logout"))
-	hasEndedSomewhere := func(trial Trial) bool { return slices.Contains(trial.Never, false) }
-	switch {
-	case trials.count(hasEndedSomewhere) == 0:
-		return fmt.Sprintf("the logout does not end %s, or needs a longer --time-out: %s", object, outcome)
-	case t.client.HasOneURL():
-		return "some logouts do not end their token, or need a longer --time-out: " + outcome
-	}
-
-	replicas := 0
-	for _, d := range t.byReplica(trials) {
-		if d.Lost > 0 {
-			replicas++
+	for _, caveat := range []string{f.checkCaveat, f.refreshCaveat} {
+		if caveat != "" {
+			text += ", and " + caveat
 		}
 	}
-	return fmt.Sprintf("%s, at %d of %d replicas", outcome, replicas, len(t.client.Replicas))
+	return text
+}
+
+// adviseOnGaps says how to test what a run without a fault has left open.
+func (f facts) adviseOnGaps() string {
+	const margin = 1.5 // A longer run has warm-ups that a short one may lack.
+	duration := time.Duration(margin*enoughLogouts*float64(f.pace)).Truncate(time.Second) + time.Second
+
+	tooFew := f.logouts() + " are too few"
+	if len(f.trials) == 1 {
+		tooFew = "1 logout is too few"
+	}
+
+	var steps []string
+	switch {
+	case len(f.trials) >= enoughLogouts:
+		steps = append(steps, "Next, run again with --check at other routes that serve data")
+	case f.isExhausted:
+		steps = append(steps, fmt.Sprintf("%s, so run again with accounts or tokens for %d", tooFew, enoughLogouts))
+	default:
+		steps = append(steps, fmt.Sprintf("%s, so run again with --rounds 1 --duration %v to get %d or more",
+			tooFew, duration, enoughLogouts))
+	}
+
+	if f.refreshCaveat != "" {
+		steps = append(steps, "add --refresh")
+	}
+	if f.checkCaveat != "" {
+		steps = append(steps, "try the new token by hand after a logout")
+	}
+	return strings.Join(steps, ", and ")
 }

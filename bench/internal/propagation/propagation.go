@@ -32,7 +32,8 @@ For an API with a JSON login and one test account:
 
 With --api, the run lasts --duration times --rounds, and has no warm-up by default. Up to 2 logouts a second run one
 after the other. With --rate they overlap, unless there is only one account. The exit code is 1 if a token still
-works after --time-out, if --refresh gives a working one, or if the bench cannot measure.
+works after --time-out, if --refresh gives a working one, or if the bench cannot measure. That also holds for a thief
+who refreshes before the logout.
 
 ` + apiclient.Help + `
 Flags:
@@ -147,6 +148,7 @@ func (c *command) parse(args []string) (err error) {
 		return err
 	}
 	c.api.CAFile = c.access.CAFile
+	c.api.Insecure = c.access.Insecure
 	c.applyDefaults()
 
 	c.Scopes, err = ParseScopeMix(c.scopeList)

@@ -19,7 +19,8 @@ const gentleRate = 2
 // schedule returns the logouts at an API for the time d. Unless the user has set a rate, they run one after the other,
 // which keeps the load low and the pause between two checks short.
 func (p *localBench) schedule(d time.Duration) apiwindow.Schedule {
-	return apiwindow.Schedule{Rate: p.Rate, Duration: d, Overlap: p.r.IsGiven("rate")}
+	areOwn := !p.r.IsGiven("api")
+	return apiwindow.Schedule{Rate: p.Rate, Duration: d, Overlap: p.r.IsGiven("rate"), OneWorkerEach: areOwn}
 }
 
 // measureAPI measures the window of an API that the user runs. It pools the rounds, which have few logouts each.

@@ -1,0 +1,150 @@
+package apiwindow
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestTheVerdict(t *testing.T) {
+	const (
+		allClear = "It was never accepted. It was refused within 2 ms"
+		covers   = "This covers only GET /me: other routes and rare faults were not excluded"
+		checked  = "The run checked only GET /me"
+		nextRun  = "Next, run again with --check at other routes that serve data"
+		endIt    = "Make the logout end it on every server, or raise --time-out to see whether a cache expires later"
+		endAll   = "Make the logout end the whole session, with every token that a refresh has given"
+		escapes  = "a thief who refreshes before the logout keeps access: "
+	)
+	windows := []time.Duration{2 * ms, 2 * ms}
+	ended := Trial{Windows: windows, Never: []bool{false, false}}
+	endless := Trial{Windows: windows, Never: []bool{true, true}}
+	partly := Trial{Windows: windows, Never: []bool{false, true}}
+	renewed := Trial{Windows: windows, Never: ended.Never, Renewed: true}
+	late := Trial{Windows: []time.Duration{90 * ms}, HasOutlivedAnswer: true}
+
+	for name, test := range map[string]struct {
+		change   func(*facts)
+		mustFail bool
+		want     []string
+	}{
+		"20 logouts without a fault": {
+			change: func(*facts) {},
+			want:   []string{allClear + " (median of 20 logouts)", covers, nextRun},
+		},
+		"19 logouts": {
+			change: func(f *facts) { f.trials = f.trials[:19] },
+			want: []string{allClear + " (median of 19 logouts)", covers,
+				"19 logouts are too few, so run again with --rounds 1 --duration 5m1s to get 20 or more"},
+		},
+		"one logout, with the only token": {
+			change: func(f *facts) {
+				f.trials = f.trials[:1]
+				f.isExhausted = true
+			},
+			want: []string{allClear + " (median of 1 logout)", covers,
+				"1 logout is too few, so run again with accounts or tokens for 20"},
+		},
+		"tokens that were not tried": {
+			change: func(f *facts) {
+				f.checkCaveat = "A was not tried"
+				f.refreshCaveat = "B was not tried"
+			},
+			want: []string{allClear + " (median of 20 logouts)", covers + ", and A was not tried, and B was not tried",
+				nextRun + ", and add --refresh, and try the new token by hand after a logout"},
+		},
+		"a part with a window, and a newer token that only ends later": {
+			change: func(f *facts) {
+				f.trials[3].Way = "only cookie:a"
+				f.hasRefresh = true
+				f.early = &late
+			},
+			want: []string{allClear + " (median of 20 logouts); the thief got in with only cookie:a; " +
+				"the refresh token was refused; " +
+				"when the thief refreshed before a logout, the new token still worked for 90 ms", covers, nextRun},
+		},
+		"a newer token that ends in time": {
+			change: func(f *facts) { f.early = &ended },
+			want:   []string{allClear + " (median of 20 logouts)", covers, nextRun},
+		},
+		"a newer token that never ends": {
+			change:   func(f *facts) { f.early = &partly },
+			mustFail: true,
+			want:     []string{escapes + "the new token still worked 10s after the logout", checked, endAll},
+		},
+		"a thief who can refresh again": {
+			change:   func(f *facts) { f.early = &renewed },
+			mustFail: true,
+			want: []string{escapes + "after the logout, --refresh still gave that thief a working token",
+				checked, endAll},
+		},
+		"a refresh token that outlives one logout": {
+			change:   func(f *facts) { f.trials[7] = renewed },
+			mustFail: true,
+			want: []string{"the refresh token outlives the logout: it gave a working token after 1 of 20 logouts",
+				checked, "Make the logout end the refresh token too"},
+		},
+		"a logout that ends nothing": {
+			change: func(f *facts) {
+				f.trials = Trials{endless, endless}
+				f.trials[1].Renewed = true
+			},
+			mustFail: true,
+			want: []string{"the logout does not end this token, or needs a longer --time-out: " +
+				"the token still worked 10s after 2 of 2 logouts, and the refresh token outlives the logout too",
+				checked, endIt},
+		},
+		"a cookie that lives on": {
+			change: func(f *facts) {
+				f.trials = Trials{endless}
+				f.trials[0].Way = "only cookie:a"
+				f.refreshCaveat = "B was not tried"
+			},
+			mustFail: true,
+			want: []string{"the logout does not end the whole login, or needs a longer --time-out: " +
+				"a part of the login still worked 10s after 1 of 1 logout. The thief got in with only cookie:a",
+				checked + ", and B was not tried", endIt},
+		},
+		"a replica that misses a logout": {
+			change:   func(f *facts) { f.trials[7] = partly },
+			mustFail: true,
+			want:     []string{"the token still worked 10s after 1 of 20 logouts, at 1 of 2 replicas", checked, endIt},
+		},
+		"a worker behind one URL": {
+			change: func(f *facts) {
+				f.trials = Trials{{Never: []bool{false}}, {Never: []bool{true}}}
+				f.replicas = 1
+				f.hasWorkers = true
+			},
+			mustFail: true,
+			want: []string{"some logouts do not end their token, or need a longer --time-out: " +
+				"the token still worked 10s after 1 of 2 logouts", checked,
+				"It passed again after a refusal, so look for a worker that misses logouts, " +
+					"or a request under way that saves the session again"},
+		},
+		"a token that works again": {
+			change:   func(f *facts) { f.revival = errors.New("it works again") },
+			mustFail: true,
+			want: []string{"it works again", checked, "Look for a worker that misses or forgets logouts, " +
+				"a login that revives old tokens, or a rate limit that caused the earlier refusals"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := facts{
+				check: "GET /me", timeout: 10 * time.Second, replicas: 2,
+				trials: slices.Repeat(Trials{ended}, 20), summary: allClear, pace: 10 * time.Second,
+			}
+			test.change(&f)
+
+			text, hasFailed := f.verdict()
+			if want := strings.Join(test.want, ". ") + "."; text != want || hasFailed != test.mustFail {
+				t.Errorf("got  %v: %s\nwant %v: %s", hasFailed, text, test.mustFail, want)
+			}
+			if sentences := strings.Count(text, ". ") + 1; sentences > 4 {
+				t.Errorf("the verdict has %d sentences", sentences)
+			}
+		})
+	}
+}
