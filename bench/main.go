@@ -170,8 +170,8 @@ func (c command) measure(ctx context.Context, args []string) error {
 	if len(r.Figures) > 0 {
 		err = errors.Join(err, r.Output.Write(r))
 	}
-	if err != nil && ctx.Err() != nil {
-		err = errors.New("interrupted")
+	if err != nil && ctx.Err() != nil && !errors.Is(err, report.ErrInterrupted) {
+		err = report.ErrInterrupted
 	}
 
 	if err != nil && r.Conclusion != "" {

@@ -24,6 +24,8 @@ type result struct {
 	Noise   []string             `json:"noise"`
 	Seconds float64              `json:"took_seconds"`
 
+	Conclusion string `json:"conclusion"`
+
 	page   string
 	output string // The standard error comes first.
 	code   int
@@ -53,24 +55,38 @@ func measure(t *testing.T, args ...string) result {
 func run(t *testing.T, args ...string) (r result) {
 	t.Helper()
 	dir := t.TempDir()
-	figures := filepath.Join(dir, "figures.json")
-	page := filepath.Join(dir, "report.html")
-	cmd := exec.Command(launch.Build(t, "bench", "rescind/bench"),
-		slices.Concat(args, []string{"--json", figures, "--out", page})...)
-	cmd.Dir = "../.." // Users run bench at the top of the repository, and some commands build programs there.
+	cmd := benchCommand(t, dir, args...)
 
 	got := launch.Try(t, cmd)
 	if got.Code != 0 && strings.Contains(got.Stderr, " is not installed") {
 		t.Skip(got.Stderr)
 	}
-	if _, err := os.Stat(figures); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, figuresFile)); err != nil {
 		t.Fatalf("bench %s has ended with %d, and without figures:\n%s", strings.Join(args, " "), got.Code, got.Output())
 	}
 
 	r.output = got.Stderr + got.Stdout
 	r.code = got.Code
 	r.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	launch.Must(t, json.Unmarshal([]byte(fixtures.ReadText(t, figures)), &r))
-	r.page = fixtures.ReadText(t, page)
+	r.readFiles(t, dir)
 	return r
+}
+
+const (
+	figuresFile = "figures.json"
+	pageFile    = "report.html"
+)
+
+// benchCommand returns a command of bench that writes its files to dir.
+func benchCommand(t *testing.T, dir string, args ...string) *exec.Cmd {
+	files := []string{"--json", filepath.Join(dir, figuresFile), "--out", filepath.Join(dir, pageFile)}
+	cmd := exec.Command(launch.Build(t, "bench", "rescind/bench"), slices.Concat(args, files)...)
+	cmd.Dir = "../.." // Users run bench at the top of the repository, and some commands build programs there.
+	return cmd
+}
+
+func (r *result) readFiles(t *testing.T, dir string) {
+	t.Helper()
+	launch.Must(t, json.Unmarshal([]byte(fixtures.ReadText(t, filepath.Join(dir, figuresFile))), r))
+	r.page = fixtures.ReadText(t, filepath.Join(dir, pageFile))
 }

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"errors"
 	"flag"
 	"maps"
 	"os"
@@ -156,6 +157,9 @@ func (r *Result) Highlight(value, label string) {
 func (r *Result) HighlightZero(count int, label string) {
 	r.Highlights = append(r.Highlights, Highlight{Value: Number(float64(count)), Label: label, Bad: count != 0})
 }
+
+// ErrInterrupted matches the error of a command that a signal has ended.
+var ErrInterrupted = errors.New("interrupted")
 
 // Fail makes the first line of err the conclusion, and returns err.
 func (r *Result) Fail(err error) error {

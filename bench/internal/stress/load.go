@@ -106,6 +106,7 @@ func (s *loadSettings) parse(args []string, r *report.Result) (err error) {
 
 	s.isAPI = r.IsGiven("api")
 	s.api.CAFile = s.access.CAFile
+	s.api.Insecure = s.access.Insecure
 	if s.api.TokensFile != "" && !r.IsGiven("logout-everywhere") {
 		s.api.Everywhere = apiclient.NoRoute // Several of the tokens may belong to one account.
 	}
@@ -165,11 +166,12 @@ func (s loadSettings) drive(ctx context.Context, d *driver, r *report.Result) er
 	})
 	took, err := d.run(ctx, s.rate, int(float64(s.rate)*s.duration.Seconds()))
 	stop()
-	if err != nil {
-		return err
+	if err == nil {
+		err = report.Step(ctx, "check every token again", func() error { return d.sweep(ctx) })
 	}
 
-	if err := report.Step(ctx, "check every token again", func() error { return d.sweep(ctx) }); err != nil {
+	d.isInterrupted = ctx.Err() != nil
+	if err != nil && !d.isInterrupted {
 		return err
 	}
 	return s.show(d, took, r)

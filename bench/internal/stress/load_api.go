@@ -28,6 +28,13 @@ func (e *rateLimitError) Error() string {
 // that answers nothing would pass.
 const maxUnavailablePercent = 5
 
+// Logins and logouts are so rare that all of them could fail within that limit. So a run also fails if this share of
+// one kind of request gets no verdict, unless those are only a few requests.
+const (
+	maxUnavailablePercentOfKind = 25
+	fewRequests                 = 4
+)
+
 // restTime separates an account's logout from its next login where the bench cannot take another account. Many APIs
 // compare the two in whole seconds.
 const restTime = time.Second
@@ -112,7 +119,10 @@ func (d *driver) addEnded(token apiclient.Token) {
 }
 
 // count counts a request. It returns a *rateLimitError for 429, and errUnavailable for an API that is unavailable.
-func (a *remoteAPI) count(answer apiclient.Answer) error {
+func (a *remoteAPI) count(ctx context.Context, answer apiclient.Answer) error {
+	if ctx.Err() != nil {
+		return ctx.Err() // The bench itself may have cancelled the request.
+	}
 	a.requests.Add(1)
 	switch {
 	case answer.Status == http.StatusTooManyRequests:
@@ -132,7 +142,7 @@ func (a *remoteAPI) count(answer apiclient.Answer) error {
 // logIn returns a new token of a user.
 func (a *remoteAPI) logIn(ctx context.Context, replica, user int) (apiclient.Token, error) {
 	token, answer, err := a.LogIn(ctx, a.Replicas[replica], a.numberOf(user))
-	if err := a.count(answer); err != nil {
+	if err := a.count(ctx, answer); err != nil {
 		return token, err
 	}
 	if errors.Is(err, apiclient.ErrNoSuchUser) && a.FileTokens() == 0 {
@@ -148,7 +158,7 @@ func (a *remoteAPI) check(ctx context.Context, replica int, t *accessToken) (sta
 		ask = a.AskEveryWay
 	}
 	answer := ask(ctx, a.Replicas[replica].Spread(), t.atAPI)
-	if err := a.count(answer); err != nil {
+	if err := a.count(ctx, answer); err != nil {
 		return answer.Status, err
 	}
 
@@ -164,7 +174,7 @@ func (a *remoteAPI) check(ctx context.Context, replica int, t *accessToken) (sta
 // logOut sends a logout to a replica, and returns 200 for a success and 401 for a refusal.
 func (a *remoteAPI) logOut(ctx context.Context, replica int, op string, t apiclient.Token) (status int, err error) {
 	answer, err := a.LogOut(ctx, a.Replicas[replica], a.routeOf(op), t)
-	if err := a.count(answer); err != nil {
+	if err := a.count(ctx, answer); err != nil {
 		return answer.Status, err
 	}
 

@@ -41,8 +41,10 @@ type driver struct {
 	idle  atomic.Int64                // operations that found nobody to act for
 
 	logouts atomic.Int64 // logouts that were confirmed
+	expired atomic.Int64 // refusals that were right only because the token had expired
 
 	isSweepUnanswered bool // The sweep has checked tokens, and no check has got a verdict.
+	isInterrupted     bool // A signal has ended the run before the end of the sweep.
 
 	mu     sync.Mutex                   // guards the fields below
 	times  map[string]measure.Latencies // by operation, or path of a check, from when it was due
@@ -147,7 +149,7 @@ func (d *driver) one(ctx context.Context, due time.Time) {
 		ended, err = d.logOutEverywhere(ctx, u, node)
 	}
 	u.lastActive = time.Now()
-	d.took(op, due, err)
+	d.took(ctx, op, due, err)
 	for i := range d.site.size() { // Check every node at once, because a late node shows right after the logout.
 		if len(ended) > 0 {
 			d.check(ctx, i, d.site.paths[rand.N(len(d.site.paths))], ended[rand.N(len(ended))])
@@ -163,7 +165,7 @@ func (d *driver) checkAny(ctx context.Context, node int, due time.Time) {
 		return
 	}
 	path := d.site.paths[rand.N(len(d.site.paths))]
-	d.took(path, due, d.check(ctx, node, path, t))
+	d.took(ctx, path, due, d.check(ctx, node, path, t))
 }
 
 // prepareLogin prepares the locked user u for a login, and returns the node to log in at. After a logout everywhere,
@@ -220,7 +222,10 @@ func (d *driver) applies(op string, u *user) bool {
 }
 
 // took records how long an operation took since it was due.
-func (d *driver) took(what string, due time.Time, err error) {
+func (d *driver) took(ctx context.Context, what string, due time.Time, err error) {
+	if ctx.Err() != nil {
+		return // The bench itself may have cancelled the request.
+	}
 	took := time.Since(due)
 	d.mu.Lock()
 	defer d.mu.Unlock()

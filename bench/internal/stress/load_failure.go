@@ -5,13 +5,30 @@ package stress
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
 )
 
 // failure returns why the run has failed, or nil.
 func (d *driver) failure(answered int64) error {
+	fault := d.fault()
+	switch {
+	case d.isInterrupted && fault != nil:
+		return fmt.Errorf("%w; until then, %w", report.ErrInterrupted, fault)
+	case d.isInterrupted:
+		return fmt.Errorf("%w after %d answers, none of them wrong; only a complete run can pass",
+			report.ErrInterrupted, d.tally.Total())
+	case fault != nil:
+		return fault
+	}
+	return d.lackOfEvidence(answered)
+}
+
+// fault returns an error if an answer was wrong, unexpected or a rate limit.
+func (d *driver) fault() error {
 	fault := d.wrongAnswers()
 	if fault == nil && d.first != nil {
 		fault = fmt.Errorf("not all requests succeeded, the first: %w", d.first)
@@ -23,10 +40,8 @@ func (d *driver) failure(answered int64) error {
 		return fmt.Errorf("%w; %w", fault, rateLimit)
 	case fault != nil:
 		return fault
-	case rateLimit != nil:
-		return rateLimit
 	}
-	return d.lackOfEvidence(answered)
+	return rateLimit
 }
 
 // lackOfEvidence returns an error if the run has judged too little to pass.
@@ -43,11 +58,29 @@ func (d *driver) lackOfEvidence(answered int64) error {
 		case d.isSweepUnanswered:
 			return errors.New("none of the final checks got a verdict; see the logs of the API")
 		}
+		if err := d.unansweredKind(); err != nil {
+			return err
+		}
 	}
 
 	if idle := d.idle.Load(); idle*100 > answered {
 		return fmt.Errorf("%d requests of %d found no user or token to act for, so the load was less than it says: "+
 			"raise --users", idle, answered)
+	}
+	return nil
+}
+
+// unansweredKind returns an error if too many requests of one kind have got no verdict.
+func (d *driver) unansweredKind() error {
+	for _, kind := range slices.Concat(ops, d.site.paths) {
+		failed := int64(d.failed[kind])
+		if failed <= fewRequests {
+			continue
+		}
+		if all := d.times[kind].TotalCount(); failed*100 > all*maxUnavailablePercentOfKind {
+			return fmt.Errorf("%d of %d requests of the kind %q got no verdict (the limit is %d %%); "+
+				"see the logs of the API", failed, all, d.site.labelOf(kind)[0], maxUnavailablePercentOfKind)
+		}
 	}
 	return nil
 }
@@ -67,8 +100,11 @@ func (d *driver) wrongAnswers() error {
 	}
 	err := fmt.Errorf("%d of %d answers were wrong (%s)", wrong, d.tally.Total(), strings.Join(kinds, "; "))
 
-	hasSeveralDevices := d.site.api != nil && d.maxDevices > 1
-	if hasSeveralDevices && wrong == d.tally.Of(measure.WronglyRefused) {
+	if d.site.api == nil || wrong != d.tally.Of(measure.WronglyRefused) {
+		return err
+	}
+	err = fmt.Errorf("%w; if tokens without a readable exp expire during the run, shorten --duration", err)
+	if d.maxDevices > 1 {
 		return fmt.Errorf("%w; if --logout ends all of a user's sessions, use one account or --tokens-file", err)
 	}
 	return err

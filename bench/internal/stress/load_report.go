@@ -45,9 +45,14 @@ func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) erro
 		if description, _ := d.site.api.withoutVerdict(); description != "" {
 			r.Conclusion += ", but " + description
 		}
+		r.Conclusion += ". This covers only " + d.site.api.Check.String()
 		if caveat := d.site.api.RefreshCaveat(); caveat != "" {
-			r.Conclusion += ". " + caveat + "; see bench propagation --refresh"
+			r.Conclusion += ", and " + caveat + "; see bench propagation --refresh"
 		}
+	}
+	if expired := d.expired.Load(); expired > 0 {
+		r.Conclusion += fmt.Sprintf(". %d of the answers refused an expired token, and say nothing about logouts",
+			expired)
 	}
 	return nil
 }
@@ -110,8 +115,11 @@ func (s loadSettings) showVerdicts(d *driver, r *report.Result) {
 	t := report.Table{
 		Title:   "Correct and wrong answers",
 		Columns: []string{"", "answers"},
-		Caption: fmt.Sprintf("A token must be accepted until its logout, and refused from %v after the "+
-			"logout's answer (--window). At the end, every token was checked again at each URL.", s.window),
+		Caption: fmt.Sprintf("A token must be accepted until its logout or its exp, and refused from %v after the "+
+			"logout's answer (--window).", s.window),
+	}
+	if !d.isInterrupted {
+		t.Caption += " At the end, every token was checked again at each URL."
 	}
 	for v := measure.Correct; v <= measure.Unanswered; v++ {
 		if d.site.judges(v) {

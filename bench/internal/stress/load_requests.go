@@ -51,6 +51,10 @@ func (d *driver) check(ctx context.Context, node int, path string, t *accessToke
 	if !d.site.judges(verdict) {
 		verdict = measure.Correct
 	}
+	if verdict == measure.WronglyRefused && t.mayHaveExpired() {
+		verdict = measure.Correct
+		d.expired.Add(1)
+	}
 	d.tally.Count(verdict, a, path)
 	return err
 }
@@ -143,7 +147,7 @@ var nodeLogouts = map[string]route{
 }
 
 // endTokens calls the logout op with the latest of the tokens that it ends. A refusal counts as a wrong response,
-// unless an earlier logout without a confirmation may have ended that token.
+// unless that token may have expired, or an earlier logout without a confirmation may have ended it.
 func (d *driver) endTokens(ctx context.Context, node int, op string, e *measure.Logout, tokens []*accessToken) error {
 	latest := tokens[len(tokens)-1]
 	mayHaveEnded := latest.mayHaveEnded()
@@ -155,7 +159,7 @@ func (d *driver) endTokens(ctx context.Context, node int, op string, e *measure.
 		to.path = api.routeOf(op).Path()
 	}
 	a, err := d.send(ctx, node, op, to, latest)
-	if a.Status == http.StatusUnauthorized && mayHaveEnded {
+	if a.Status == http.StatusUnauthorized && (mayHaveEnded || latest.mayHaveExpired()) {
 		return nil
 	}
 	if a.Status == http.StatusUnauthorized {

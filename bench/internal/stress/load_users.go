@@ -1,6 +1,7 @@
 package stress
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -48,6 +49,12 @@ type accessToken struct {
 // mayHaveEnded reports whether a logout of the token has been sent.
 func (t *accessToken) mayHaveEnded() bool {
 	return slices.ContainsFunc(t.truth.Logouts, (*measure.Logout).Called)
+}
+
+// mayHaveExpired reports whether the token is a JWT whose exp has passed, by a clock that may be a second ahead.
+func (t *accessToken) mayHaveExpired() bool {
+	expiry := cmp.Or(t.atAPI.Expiry(), apiclient.ExpiryOf(t.raw))
+	return !expiry.IsZero() && time.Until(expiry) < time.Second
 }
 
 // tokenPool holds the tokens to check. It is safe for concurrent use.
