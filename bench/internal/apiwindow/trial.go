@@ -44,6 +44,8 @@ func (t Trial) Window() time.Duration { return slices.Max(t.Windows) }
 // IsNeverRefused reports whether some replica has accepted the token after the timeout.
 func (t Trial) IsNeverRefused() bool { return slices.Contains(t.Never, true) }
 
+func (t Trial) hasEndedSomewhere() bool { return slices.Contains(t.Never, false) }
+
 func (t Trial) isRenewed() bool { return t.Renewed }
 
 func (t Trial) hasOutlivedAnswer() bool { return t.HasOutlivedAnswer }

@@ -4,7 +4,6 @@ package apiwindow
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -75,9 +74,8 @@ func (f facts) describeEndless() string {
 	outcome := fmt.Sprintf("%s still worked %v after %d of %s",
 		subject, f.timeout, f.trials.count(Trial.IsNeverRefused), f.logouts())
 
-	hasEndedSomewhere := func(trial Trial) bool { return slices.Contains(trial.Never, false) }
 	switch {
-	case f.trials.count(hasEndedSomewhere) == 0:
+	case f.trials.count(Trial.hasEndedSomewhere) == 0:
 		outcome = fmt.Sprintf("the logout does not end %s, or needs a longer --time-out: %s", object, outcome)
 	case f.replicas == 1:
 		outcome = "some logouts do not end their token, or need a longer --time-out: " + outcome
@@ -100,9 +98,9 @@ func (f facts) describeWay() string {
 }
 
 func (f facts) adviseOnEndless() string {
-	if f.hasWorkers {
-		return "It passed again after a refusal, so look for a worker that misses logouts, " +
-			"or a request under way that saves the session again"
+	if f.hasWorkers || f.trials.count(Trial.hasEndedSomewhere) > 0 {
+		return "Look for a replica or worker that misses logouts or has a cache, " +
+			"or for a request under way that saves the session again"
 	}
 	return "Make the logout end it on every server, or raise --time-out to see whether a cache expires later"
 }

@@ -16,7 +16,9 @@ func TestTheVerdict(t *testing.T) {
 		nextRun  = "Next, run again with --check at other routes that serve data"
 		endIt    = "Make the logout end it on every server, or raise --time-out to see whether a cache expires later"
 		endAll   = "Make the logout end the whole session, with every token that a refresh has given"
-		escapes  = "a thief who refreshes before the logout keeps access: "
+		lookFor  = "Look for a replica or worker that misses logouts or has a cache, " +
+			"or for a request under way that saves the session again"
+		escapes = "a thief who refreshes before the logout keeps access: "
 	)
 	windows := []time.Duration{2 * ms, 2 * ms}
 	ended := Trial{Windows: windows, Never: []bool{false, false}}
@@ -110,19 +112,25 @@ func TestTheVerdict(t *testing.T) {
 		"a replica that misses a logout": {
 			change:   func(f *facts) { f.trials[7] = partly },
 			mustFail: true,
-			want:     []string{"the token still worked 10s after 1 of 20 logouts, at 1 of 2 replicas", checked, endIt},
+			want:     []string{"the token still worked 10s after 1 of 20 logouts, at 1 of 2 replicas", checked, lookFor},
 		},
-		"a worker behind one URL": {
+		"a worker that misses every logout": {
 			change: func(f *facts) {
-				f.trials = Trials{{Never: []bool{false}}, {Never: []bool{true}}}
-				f.replicas = 1
+				f.trials = Trials{endless}
 				f.hasWorkers = true
 			},
 			mustFail: true,
+			want: []string{"the logout does not end this token, or needs a longer --time-out: " +
+				"the token still worked 10s after 1 of 1 logout", checked, lookFor},
+		},
+		"a race behind one URL": {
+			change: func(f *facts) {
+				f.trials = Trials{{Never: []bool{false}}, {Never: []bool{true}}}
+				f.replicas = 1
+			},
+			mustFail: true,
 			want: []string{"some logouts do not end their token, or need a longer --time-out: " +
-				"the token still worked 10s after 1 of 2 logouts", checked,
-				"It passed again after a refusal, so look for a worker that misses logouts, " +
-					"or a request under way that saves the session again"},
+				"the token still worked 10s after 1 of 2 logouts", checked, lookFor},
 		},
 		"a token that works again": {
 			change:   func(f *facts) { f.revival = errors.New("it works again") },
