@@ -180,7 +180,8 @@ stacks() { # [FLAG ...]
   need curl curl
   need jq jq
   for package in python3-{gunicorn,djangorestframework-simplejwt,djoser,django-oauth-toolkit} \
-    python3-python-flask-jwt-extended; do
+    python3-python-flask-jwt-extended php-{cli,laravel-framework,sqlite3} \
+    puma ruby-{activerecord,devise,railties,sqlite3}; do
     dpkg -s $package >/dev/null 2>&1 || install $package
   done
 

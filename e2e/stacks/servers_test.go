@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"rescind/cmd/node/e2e/internal/launch"
@@ -77,5 +78,30 @@ func django(sessionEngine string, servers int) starter {
 			urls = append(urls, "http://"+addr)
 		}
 		return urls
+	}
+}
+
+// laravel runs PHP's own web server with four workers.
+func laravel(t *testing.T) []string {
+	a := newApplication(t, "PHP_CLI_SERVER_WORKERS=4")
+	launch.Run(t, a.command("php", "laravel.php"))
+
+	// PHP passes no signal on to its workers, but timeout sends it to a process group of its own.
+	addr := launch.FreeAddr(t)
+	server := a.serve(addr, "timeout", "1h", "php", "-q", "-S", addr, "laravel.php")
+	t.Cleanup(func() {
+		server.End(syscall.SIGTERM)
+		server.Wait()
+	})
+	return []string{"http://" + addr}
+}
+
+// rails runs one process of Puma.
+func rails(setup string) starter {
+	return func(t *testing.T) []string {
+		addr := launch.FreeAddr(t)
+		a := newApplication(t, "SETUP="+setup, "RAILS_ENV=production")
+		a.serve(addr, "puma", "--bind", "tcp://"+addr, "--dir", "devise")
+		return []string{"http://" + addr}
 	}
 }

@@ -88,6 +88,18 @@ var setups = []setup{
 		name: "oauth-toolkit", row: "django-oauth-toolkit: the refresh token is revoked",
 		truth: "oauth-toolkit", start: django("db", 1),
 	},
+	{
+		name: "laravel", row: "Laravel: sessions in files, and four workers",
+		truth: "laravel", start: laravel,
+	},
+	{
+		name: "devise", row: `Rails with Devise: sessions in cookies, and "remember me"`,
+		truth: "devise", start: rails("default"),
+	},
+	{
+		name: "devise-salt", row: "Rails with Devise: the logout changes `authenticatable_salt`",
+		truth: "devise", start: rails("salt"),
+	},
 }
 
 // These findings say what happens to the thief's copy. The page and testdata/truth/steal use the same words.
@@ -96,6 +108,8 @@ const (
 	livesOn = "lives on"
 	renews  = "renews"
 	escapes = "escapes"
+
+	comesBack = "comes back" // This fault is a race, so a run of the bench may miss it.
 )
 
 func TestStacks(t *testing.T) {
@@ -123,6 +137,11 @@ func (s setup) test(t *testing.T, page claim) {
 		}
 	})
 
+	if page.finding == comesBack {
+		t.Run("propagation", func(t *testing.T) { testRace(t, command) })
+		return
+	}
+
 	t.Run("propagation", func(t *testing.T) {
 		if finding := run(t, command).finding(); finding != page.finding {
 			t.Errorf("the bench finds %q, but the page says %q", finding, page.finding)
@@ -139,7 +158,7 @@ func (o outcome) finding() string {
 	hasPassed := never > 0 || renewed > 0 || o.Figures["api.next_passed"] > 0
 
 	switch {
-	case o.Code == 0 && !hasPassed && strings.Contains(o.Stdout, "Warning: a thief who refreshes before the logout"):
+	case o.Code == 1 && !hasPassed && strings.Contains(o.Stdout, "failed: a thief who refreshes before the logout"):
 		return escapes
 	case o.Code == 0 && !hasPassed:
 		return ends
@@ -149,6 +168,15 @@ func (o outcome) finding() string {
 		return renews
 	}
 	return fmt.Sprintf("exit code %d with %v", o.Code, o.Figures)
+}
+
+// testRace asks only that the verdict fails, or calls the logouts too few.
+func testRace(t *testing.T, command string) {
+	got := run(t, command)
+	hasFailed := got.Code == 1 && strings.Contains(got.Stdout, "\nfailed: ")
+	if !hasFailed && !strings.Contains(got.Stdout, " too few") {
+		t.Errorf("the bench gives an all-clear after %v logouts", got.Figures["api.logouts"])
+	}
 }
 
 // testLoad gives the same description to bench load. That command takes no --refresh, which is last in the page's

@@ -1,0 +1,5 @@
+Rails.application.routes.draw do
+  devise_for :users
+  resource :account, only: :show
+  root "accounts#show"
+end
