@@ -12,6 +12,7 @@
 //	replicas    replicas without a database: scaling, rollouts, and faults of DNS, NATS and the network
 //	database    replicas with PostgreSQL or MariaDB: crashes, restores, failovers, roles and freezes
 //	sqlstore    the database store, both imports, sessions and the commands, with real servers and each driver
+//	bans        every combination of programs that ban a user, and that lift the ban
 //	sessions    package sessions with Chromium and phones, through rollouts and the promotion of a standby
 //	rollouts    changes of the store, the lifetime, the secret and the release under running replicas
 //	members     "rescind serve" with disks or JetStream, and its followers, under faults and load

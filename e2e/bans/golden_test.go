@@ -1,0 +1,124 @@
+package bans
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const legend = `# In each grid, a row says who bans a user. Its first cell is the result of that ban. Each further cell has a ban of
+# its own, and says who then lifts it, shortens it, or looks the user up. A separate application bans the same ID at
+# once, and lifts that ban.
+#
+#   Ag, Aa  the API's guard, and its admin API     C       the command with --database
+#   Sg, Sa  the second program's                   CA, CS  the same, with --iss and the API's or the second's name
+#
+#   .  works                        P  success, but a token passes           X  reaches the separate application
+#   e  an error                     S  success, but the user stays banned    !  the answer warns of issuer names
+#   -  the ban has not worked       L  a wrong look-up
+`
+
+// gridOf returns the results of a set-up as text.
+func gridOf(rows []row) string {
+	const labelWidth = 22
+	actions := strings.Repeat(" ", labelWidth)
+	columns := actions
+	for i, c := range rows[0] {
+		if i > 0 && c.action != rows[0][i-1].action {
+			columns += "| "
+			actions = fmt.Sprintf("%-*s%s", len(columns), actions, c.action)
+		}
+		if i == 0 {
+			columns += "ban "
+		} else {
+			columns += fmt.Sprintf("%-3s", c.by.column)
+		}
+	}
+
+	lines := []string{actions, columns}
+	for _, r := range rows {
+		lines = append(lines, fmt.Sprintf("  %-*s%s", labelWidth-2, r[0].banner.label, r.marks()))
+	}
+	var grid strings.Builder
+	for _, line := range lines {
+		grid.WriteString(strings.TrimRight(line, " ") + "\n")
+	}
+	return grid.String()
+}
+
+func (r row) marks() string {
+	marks := fmt.Sprintf("%-4s", r[0].mark())
+	for i, c := range r[1:] {
+		if c.action != r[i].action {
+			marks += "| "
+		}
+		marks += fmt.Sprintf("%-3s", c.mark())
+	}
+	return marks
+}
+
+func (c *cell) mark() string {
+	if c.outcome != notPlayed && c.reply.isSuccess && c.reply.isAboutNames() {
+		return string(c.outcome) + "!"
+	}
+	return string(c.outcome)
+}
+
+// goldenOf returns the content of a golden file. The set-ups of a family that have the same results share one grid.
+func goldenOf(setUps []setUp, results map[setUp][]row) string {
+	type group struct {
+		family, grid string
+		variants     []string
+	}
+	var groups []*group
+	for _, s := range setUps {
+		grid := gridOf(results[s])
+		i := slices.IndexFunc(groups, func(g *group) bool { return g.family == s.family() && g.grid == grid })
+		if i < 0 {
+			i = len(groups)
+			groups = append(groups, &group{family: s.family(), grid: grid})
+		}
+		groups[i].variants = append(groups[i].variants, s.variant())
+	}
+
+	text := legend + "\n" + countsOf(results)
+	for _, g := range groups {
+		text += fmt.Sprintf("\n%s\n- %s\n%s", g.family, strings.Join(g.variants, "\n- "), g.grid)
+	}
+	return text
+}
+
+// countsOf counts the cells by their outcome. A cell whose ban has not worked has that ban's outcome.
+func countsOf(results map[setUp][]row) string {
+	all := map[outcome]int{}
+	warned := map[outcome]int{}
+	for _, rows := range results {
+		for _, r := range rows {
+			for _, c := range r {
+				if c.outcome == notPlayed {
+					c = r[0]
+				}
+				all[c.outcome]++
+				warned[c.outcome] += strings.Count(c.mark(), "!")
+			}
+		}
+	}
+
+	text := "      cells  with a warning\n"
+	for _, o := range []outcome{works, fails, tokenPasses, staysBanned, wrongLookUp, crosses} {
+		text += fmt.Sprintf("  %s  %6d  %14d\n", o, all[o], warned[o])
+	}
+	return text
+}
+
+// gridIn returns the grid that a golden file has for a set-up, or "".
+func gridIn(golden string, s setUp) string {
+	for block := range strings.SplitSeq(golden, "\n\n") {
+		head, grid, _ := strings.Cut(block, "\n ")
+		lines := strings.Split(head, "\n")
+		if lines[0] == s.family() && slices.Contains(lines, "- "+s.variant()) {
+			return " " + strings.TrimSuffix(grid, "\n") + "\n"
+		}
+	}
+	return ""
+}

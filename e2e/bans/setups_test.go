@@ -1,0 +1,193 @@
+package bans
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"rescind/guard"
+)
+
+// settings are what a program's guard.Config says about its tokens.
+type settings struct {
+	name   string // The empty name means a guard with only the secret.
+	alias  string
+	secret string
+}
+
+const (
+	sharedSecret = "the secret of the shop's API, and of more"
+	otherSecret  = "the secret of a separate application"
+)
+
+func (s settings) issuer() string {
+	if s.name == "" {
+		return guard.DefaultIssuer
+	}
+	return s.name
+}
+
+// api is the application whose users are banned. It has always checked a token.
+type api struct {
+	label string
+	settings
+	iss string // This is the claim of its tokens.
+}
+
+var (
+	unnamedWithoutIss = api{label: "unnamed, no iss", settings: settings{secret: sharedSecret}}
+	unnamedWithIss    = api{label: "unnamed, iss shop", settings: settings{secret: sharedSecret}, iss: "shop"}
+	named             = api{label: "named shop", settings: settings{name: "shop", secret: sharedSecret}, iss: "shop"}
+
+	// The row and the tokens of the former name still exist.
+	renamed = api{
+		label:    "renamed from shop to store",
+		settings: settings{name: "store", alias: "shop", secret: sharedSecret},
+		iss:      "shop",
+	}
+)
+
+// second is another program on the API's list.
+type second struct {
+	label string
+	settings
+	isSeparate bool // It is another application, whose users have the same IDs as the API's.
+}
+
+var (
+	absent     = second{label: "absent"}
+	onlySecret = second{label: "unnamed", settings: settings{secret: sharedSecret}}
+	namedShop  = second{label: "named shop", settings: named.settings}
+
+	staffAlike   = separate("staff, same secret", sharedSecret)
+	staffForeign = separate("staff, other secret", otherSecret)
+)
+
+func separate(label, secret string) second {
+	return second{label: label, settings: settings{name: "staff", secret: secret}, isSeparate: true}
+}
+
+// role is what the second program does besides banning.
+type role struct {
+	label       string
+	protects    bool // It calls Protect.
+	seesToken   bool // It checks a token before the first ban.
+	hasOwnLogin bool // That token is its own, and it serves none of the API's users.
+	follows     bool // It follows the API, and has no database.
+}
+
+var (
+	idleService  = role{label: "service before a token", protects: true}
+	service      = role{label: "service after a token", protects: true, seesToken: true}
+	script       = role{label: "script before a token"}
+	triedScript  = role{label: "script after a token", seesToken: true}
+	backOffice   = role{label: "back office with its own login", protects: true, seesToken: true, hasOwnLogin: true}
+	idleFollower = role{label: "follower before a token", protects: true, follows: true}
+	follower     = role{label: "follower after a token", protects: true, seesToken: true, follows: true}
+)
+
+// fleet says how the programs run, and which of them are of the last release.
+type fleet string
+
+const (
+	inProcess  fleet = ""
+	processes  fleet = "processes"
+	served     fleet = "the API is rescind serve"
+	upgraded   fleet = "the last release has stored the bans"
+	oldAPI     fleet = "the API is of the last release"
+	oldHelpers fleet = "the second program and the commands are of the last release"
+)
+
+func (f fleet) needsLastRelease() bool { return f == upgraded || f == oldAPI || f == oldHelpers }
+
+// setUp is one combination of programs.
+type setUp struct {
+	fleet         fleet
+	api           api
+	second        second
+	role          role
+	isSecondFirst bool
+}
+
+// family names the set-ups that stand together in a golden file.
+func (s setUp) family() string {
+	family := fmt.Sprintf("API: %s; second: %s", s.api.label, s.second.label)
+	if s.fleet == inProcess {
+		return family
+	}
+	return family + "; " + string(s.fleet)
+}
+
+// variant tells the set-ups of a family apart.
+func (s setUp) variant() string {
+	switch {
+	case s.second == absent:
+		return "alone"
+	case s.isSecondFirst:
+		return s.role.label + ", starts first"
+	}
+	return s.role.label + ", starts last"
+}
+
+func (s setUp) String() string { return s.family() + "; " + s.variant() }
+
+// testName has only characters that -run takes as they are.
+func (s setUp) testName() string { return strings.NewReplacer(":", "", ";", ",").Replace(s.String()) }
+
+// combine returns every combination. A follower cannot start before its parent.
+func combine(f fleet, apis []api, seconds []second, roles []role) (all []setUp) {
+	for _, a := range apis {
+		for _, s := range seconds {
+			if s == absent {
+				all = append(all, setUp{fleet: f, api: a, second: s})
+				continue
+			}
+			for _, r := range roles {
+				all = append(all, setUp{fleet: f, api: a, second: s, role: r})
+				if !r.follows {
+					all = append(all, setUp{fleet: f, api: a, second: s, role: r, isSecondFirst: true})
+				}
+			}
+		}
+	}
+	return all
+}
+
+var (
+	everyAPI    = []api{unnamedWithoutIss, unnamedWithIss, named}
+	everySecond = []second{absent, onlySecret, namedShop, staffAlike, staffForeign}
+	everyRole   = []role{idleService, service, script, triedScript, backOffice}
+
+	ofTheShop = []second{onlySecret, namedShop}
+	services  = []role{idleService, service}
+)
+
+// matrices has the set-ups of each golden file.
+var matrices = map[string][]setUp{
+	"guards":    combine(inProcess, everyAPI, everySecond, everyRole),
+	"renamed":   combine(inProcess, []api{renamed}, everySecond, everyRole),
+	"followers": combine(processes, []api{unnamedWithIss, named}, []second{onlySecret}, []role{idleFollower, follower}),
+	"serve":     combine(served, []api{named}, []second{absent, onlySecret, namedShop}, services),
+	"releases": slices.Concat(
+		combine(upgraded, []api{unnamedWithIss, named}, ofTheShop, services),
+		combine(oldAPI, []api{unnamedWithIss, named}, ofTheShop, services),
+		combine(oldHelpers, []api{unnamedWithIss, named}, ofTheShop, services),
+	),
+}
+
+// isInShortRun picks the set-ups that run without -bans.all. They include every API, second program and role.
+func (s setUp) isInShortRun() bool {
+	switch {
+	case s.isSecondFirst, s.fleet.needsLastRelease():
+		return false
+	case s.fleet != inProcess:
+		return s.api == named && s.second == onlySecret && s.role.seesToken
+	case s.api == named:
+		return s.second == onlySecret || s.second == absent
+	case s.api == unnamedWithIss && s.second == namedShop:
+		return s.role == script || s.role == service
+	case s.api == unnamedWithoutIss:
+		return s.second.isSeparate && s.role == service
+	}
+	return s.api == renamed && s.second == namedShop && s.role == service
+}
