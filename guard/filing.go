@@ -1,13 +1,14 @@
 package guard
 
-// A guard with a database also files its logouts where the application's replicas look them up. issuertext.File has
+// A guard with a database also files its logouts where the application's replicas look them up. Package issuertext has
 // the rules. This file gathers the facts for them.
 
 import (
 	"context"
 	"errors"
-	"slices"
+	"fmt"
 
+	"rescind/internal/hooks"
 	"rescind/internal/issuertext"
 	"rescind/internal/logout"
 	"rescind/token"
@@ -19,12 +20,9 @@ func (g *Guard) revokeByName(ctx context.Context, req logout.Request) error {
 	if errors.Is(mayMiss, issuertext.ErrWouldCross) {
 		return mayMiss
 	}
-
-	names := filing.AlsoUnder
-	if req.Action == logout.Reinstate {
-		names = g.namesToLift(filing, req.ID)
+	if g.recorded != nil {
+		logout.FileUnder(&req, filing.Names)
 	}
-	logout.AlsoUnder(&req, names)
 
 	req.Incomplete = mayMiss
 	req.Protocol = logout.Session
@@ -33,25 +31,10 @@ func (g *Guard) revokeByName(ctx context.Context, req logout.Request) error {
 	return g.result(ctx, out, err)
 }
 
-// namesToLift returns the other issuer names under which a user is reinstated.
-func (g *Guard) namesToLift(filing issuertext.Filing, user string) []string {
-	isSuspended := func(issuer string) bool {
-		_, is := g.logouts.Abilities.SuspendedUntil(issuer, user)
-		return is
-	}
-
-	candidates := filing.LiftUnder
-	if filing.MayHaveTwin && isSuspended(g.issuer.Issuer) {
-		candidates = append(candidates, DefaultIssuer)
-	}
-
-	names := filing.AlsoUnder
-	for _, name := range candidates {
-		if isSuspended(name) && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	return names
+// factsByName describes a call that has no token.
+func (g *Guard) factsByName() issuertext.Logout {
+	iss, hasSeenToken := g.first.iss()
+	return issuertext.Logout{Own: g.issuer, HasSeenToken: hasSeenToken, Iss: iss}
 }
 
 // filingByName decides how to file a logout that names a user or a session. It reads rescind_settings each time,
@@ -61,32 +44,60 @@ func (g *Guard) filingByName() (issuertext.Filing, error) {
 		return issuertext.Filing{}, nil
 	}
 
-	iss, hasSeenToken := g.first.iss()
-	table, err := g.recorded.read(hasSeenToken)
+	facts := g.factsByName()
+	table, err := g.readSettings(facts.HasSeenToken)
 	if err != nil {
 		return issuertext.Filing{}, err
 	}
-	return issuertext.File(issuertext.Logout{Own: g.issuer, HasSeenToken: hasSeenToken, Iss: iss}, table)
+	filing, err := issuertext.File(facts, table)
+	filing.Neighbours = table.Neighbours(g.issuer.Issuer)
+	return filing, err
 }
 
 // filingByToken decides how the logout of a token with this iss is filed.
-func (g *Guard) filingByToken(iss string, isVouched bool) (issuertext.Filing, error) {
+func (g *Guard) filingByToken(iss string, proof issuertext.Proof) (issuertext.Filing, error) {
 	if g.recorded == nil {
 		return issuertext.Filing{}, nil
 	}
 
 	_, hasSeenToken := g.first.iss()
-	table, err := g.recorded.recent(hasSeenToken)
+	table, err := g.recorded.Recent(hasSeenToken)
 	if err != nil {
 		return issuertext.Filing{}, err
 	}
-
-	facts := issuertext.Logout{Own: g.issuer, HasSeenToken: hasSeenToken, IsOfToken: true, Iss: iss, IsVouched: isVouched}
-	return issuertext.File(facts, table)
+	return issuertext.File(issuertext.Logout{Own: g.issuer, HasSeenToken: hasSeenToken, Iss: iss, Proof: proof}, table)
 }
 
 // readersOf implements hooks.Verifier.Readers.
 func (g *Guard) readersOf(iss string, isVouched bool) ([]token.TrustedIssuer, error) {
-	filing, err := g.filingByToken(iss, isVouched)
+	proof := issuertext.VerifiedToken
+	if isVouched {
+		proof = issuertext.VouchedClaims
+	}
+	filing, err := g.filingByToken(iss, proof)
 	return filing.Readers, err
+}
+
+// namesForAdmin implements hooks.Recorded.NamesOf.
+func (g *Guard) namesForAdmin(issuer string) hooks.Names {
+	facts := g.factsByName()
+	table, err := g.readSettings(facts.HasSeenToken)
+	switch {
+	case err != nil:
+		return issuertext.Unread()
+	case issuer != g.issuer.Issuer:
+		return table.NamesOf(issuer)
+	}
+	return issuertext.FileForAdmin(facts, table)
+}
+
+// readSettings reads rescind_settings. It warns once if the guard's application may go by two names.
+func (g *Guard) readSettings(hasSeenToken bool) (issuertext.Table, error) {
+	table, err := g.recorded.Read(hasSeenToken)
+	if rivals := table.RivalsOf(g.issuer.Issuer); len(rivals) > 0 {
+		g.mismatches.warn(fmt.Sprintf("the issuer names %q and %q may share a secret, and a ban under one may miss the "+
+			"other. If they are one application, set the same guard.Config.Issuer.Issuer in all of its programs, and delete "+
+			"the row of the unused name in rescind_settings. Otherwise give each a name", g.issuer.Issuer, rivals[0]))
+	}
+	return table, err
 }

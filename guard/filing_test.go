@@ -1,6 +1,7 @@
 package guard_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"sync"
@@ -20,6 +21,7 @@ import (
 // tableBackend is a backend with a table of settings in memory. cmd/node/script_test.go uses real databases.
 type tableBackend struct {
 	node *rescindtest.Node
+	log  *bytes.Buffer
 
 	mu       sync.Mutex // mu orders the methods. A test uses the fields while the guard is idle.
 	rows     []issuerrow.Row
@@ -73,9 +75,9 @@ func (b *tableBackend) startAPI(t *testing.T, name string, aliases ...string) *g
 
 // withTable runs test with a guard that has read an empty table.
 func withTable(t *testing.T, issuer token.TrustedIssuer, test func(*testing.T, *guard.Guard, *tableBackend)) {
-	captureLog(t)
+	log := captureLog(t)
 	synctest.Test(t, func(t *testing.T) {
-		b := &tableBackend{node: rescindtest.NewNode(time.Now), last: new(issuerrow.Snapshot)}
+		b := &tableBackend{node: rescindtest.NewNode(time.Now), log: log, last: new(issuerrow.Snapshot)}
 		b.node.ExtendLifetime(lifetime)
 		g := must(guard.Open(t.Context(), b, guard.Config{Secret: secret, Lifetime: lifetime, Issuer: issuer}))
 		defer g.Close()
@@ -153,6 +155,7 @@ func TestTheLogoutRoutesNeedOnlyOneReadAfterTheFirstToken(t *testing.T) {
 	withTable(t, token.TrustedIssuer{}, func(t *testing.T, backOffice *guard.Guard, b *tableBackend) {
 		api := b.startAPI(t, "shop")
 		show(backOffice, ofShop("first"))
+		b.reads = 0
 
 		ada, bob := ofShop("ada"), ofShop("bob")
 		want(t, call(backOffice.Logout, "/", ada), 200, "session")
@@ -236,13 +239,13 @@ func TestAScriptSparesAnApplicationThatHadTheDefaultName(t *testing.T) {
 	})
 }
 
-func TestTheAPILiftsABanUnderTheDefaultNameOnlyWithItsOwn(t *testing.T) {
+func TestTheAPILiftsABanUnderTheDefaultNameOnlyIfItIsACopy(t *testing.T) {
 	withTable(t, token.TrustedIssuer{Issuer: "shop"}, func(t *testing.T, api *guard.Guard, b *tableBackend) {
 		ctx, unnamed := t.Context(), newGuard(t, b.node, guard.Config{})
 		wantErr(t, errors.Join(unnamed.Suspend(ctx, "ada"), api.Reinstate(ctx, "ada")), nil)
 		wantErr(t, errOf(unnamed.Check(ctx, ofShop("ada"))), token.ErrSuspended)
 
-		wantErr(t, errors.Join(api.Suspend(ctx, "ada"), api.Reinstate(ctx, "ada")), nil)
+		wantErr(t, errors.Join(unnamed.Suspend(ctx, "ada"), api.Suspend(ctx, "ada"), api.Reinstate(ctx, "ada")), nil)
 		wantErr(t, errOf(unnamed.Check(ctx, ofShop("ada"))), nil)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"rescind"
 	"rescind/guard/internal/host"
 	"rescind/internal/hooks"
+	"rescind/internal/issuertext"
 	"rescind/internal/logout"
 	"rescind/internal/network/admission"
 	"rescind/internal/problem"
@@ -58,7 +60,10 @@ type Guard struct {
 	closed atomic.Bool
 
 	first    *firstToken
-	recorded *recordedSettings // nil unless the guard owns a node with a database
+	recorded *issuertext.Recorded // nil unless the guard owns a node with a database
+
+	protects    chan struct{} // This channel is closed at the first call of Protect or Middleware.
+	noteProtect func()        // This function closes protects, and is safe to call twice.
 
 	parserOptions []jwt.ParserOption // Config.ParserOptions
 
@@ -155,11 +160,13 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		rotations:     &rotations,
 		log:           log,
 		first:         first,
+		protects:      make(chan struct{}),
 		parserOptions: slices.Clone(cfg.ParserOptions),
 		mismatches:    mismatches,
 		keyless:       cfg.isKeyless(),
 		ownParser:     cfg.OwnParser,
 	}
+	g.noteProtect = sync.OnceFunc(func() { close(g.protects) })
 	g.hostSessions(cfg.Lifetime)
 	if len(keyFiles.paths) > 0 {
 		host.Of(g).Go(func(ctx context.Context) { g.rereadKeys(ctx, keyFiles) })

@@ -125,8 +125,9 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 //   - The guard has seen refresh tokens that lack the claim, and cannot tell which are the user's. Reinstate is exempt.
 //   - The guard cannot tell under which issuer's name the replicas of its database look the user up.
 //
-// A guard without an issuer's name stores nothing, and returns an error, if it shares its secret with a named
-// application that has seen a token, while an application with another secret sets "app" as its issuer or as an alias.
+// Give all programs of an application the same Config. Where they differ, the table in
+// docs/tokens/suspension.md#if-your-programs-settings-differ says which issuer names a call uses, and when it stores
+// nothing.
 //
 // These three methods use the administrators' reserve, so they work on a full list.
 func (g *Guard) LogoutUser(ctx context.Context, user string) error {

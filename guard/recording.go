@@ -43,15 +43,53 @@ func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, c
 	if !mayKeep || keeper.SettingsReader() == nil {
 		return
 	}
-	g.recorded = &recordedSettings{reader: keeper.SettingsReader()}
+	g.recorded = issuertext.NewRecorded(keeper.SettingsReader())
 	hooks.Of(g.verifier).Readers = g.readersOf
+	hooks.Of(g.verifier).Recorded.Store(&hooks.Recorded{
+		NamesOf:  g.namesForAdmin,
+		Harmless: func() []string { return g.recorded.HarmlessTo(g.issuer) },
+	})
+	host.Of(g).Go(func(ctx context.Context) { g.recordAfterFirstToken(ctx, recorder, entry) })
+}
 
-	host.Of(g).Go(func(ctx context.Context) {
+// recordAfterFirstToken raises the guard's standing once a token has proven its settings.
+func (g *Guard) recordAfterFirstToken(ctx context.Context, recorder settingsRecorder, entry issuertext.Entry) {
+	select {
+	case <-ctx.Done():
+		return
+	case <-g.first.arrived:
+	}
+
+	if g.isGuest() {
+		entry.Standing = issuerrow.Guest
+		recorder.RecordSettings(ctx, g.verifier, entry)
 		select {
 		case <-ctx.Done():
-		case <-g.first.arrived:
-			entry.Standing = issuerrow.Active
-			recorder.RecordSettings(ctx, g.verifier, entry)
+			return
+		case <-g.protects:
 		}
-	})
+	}
+
+	entry.Standing = issuerrow.Active
+	recorder.RecordSettings(ctx, g.verifier, entry)
+	if ctx.Err() == nil {
+		_, _ = g.readSettings(true) // The read is only for its warning.
+	}
+}
+
+// isGuest reports whether the guard's first token was that of a named application, for which the program only works. A
+// program with Protect is no guest, because it may be the API.
+func (g *Guard) isGuest() bool {
+	select {
+	case <-g.protects:
+		return false
+	default:
+	}
+	if !issuertext.IsUnnamed(g.issuer) {
+		return false
+	}
+
+	iss, _ := g.first.iss()
+	table, _ := g.recorded.Read(true) // Without a table, the guard may be the API.
+	return table.BelongsToOther(iss)
 }

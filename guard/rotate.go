@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/hooks"
+	"rescind/internal/issuertext"
 	"rescind/internal/logout"
 	"rescind/internal/nodeapi"
 	"rescind/internal/rotation"
@@ -113,8 +114,7 @@ func (g *Guard) endReplayed(ctx context.Context, replayed *token.Verified) error
 		return nil
 	}
 
-	const isVouched = false
-	filing, mayMiss := g.filingByToken(issOf(replayed), isVouched)
+	filing, mayMiss := g.filingByToken(issOf(replayed), issuertext.VerifiedToken)
 	req := logout.Request{
 		Revocation: replayed.Session(),
 		Incomplete: mayMiss,
@@ -122,7 +122,7 @@ func (g *Guard) endReplayed(ctx context.Context, replayed *token.Verified) error
 		Endpoint:   endpoint,
 		Reason:     "refresh token reused",
 	}
-	logout.AlsoUnder(&req, filing.AlsoUnder)
+	logout.FileUnder(&req, filing.Names)
 	out, err := g.logouts.Revoke(ctx, req)
 	return g.result(ctx, out, err)
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/recordfmt"
 	"rescind/token/internal/names"
 )
@@ -233,8 +234,10 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 	for _, issuer := range recordfmt.InternalIssuers() {
 		claim(issuer)
 	}
-	for _, issuer := range slices.Concat(trust.past.issuers, []string{recordfmt.GuardIssuer}) {
-		if claim(issuer).Records > 0 {
+	harmless := v.harmlessNames()
+	for _, issuer := range slices.Concat(trust.past.issuers, []string{recordfmt.GuardIssuer}, harmless) {
+		isLost := slices.Contains(trust.past.issuers, issuer) || !slices.Contains(harmless, issuer)
+		if claim(issuer).Records > 0 && isLost {
 			found = append(found, lostIssuer(issuer))
 		}
 		claim(names.Beside(issuer, standIn))
@@ -248,6 +251,14 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 	}
 	slices.SortFunc(found, func(a, b NamingProblem) int { return cmp.Compare(a.What, b.What) })
 	return slices.Compact(found)
+}
+
+// harmlessNames returns the issuer names under which the application's other programs store copies of their records.
+func (v *Verifier) harmlessNames() []string {
+	if recorded := hooks.Of(v).Recorded.Load(); recorded != nil {
+		return recorded.Harmless()
+	}
+	return nil
 }
 
 // hadOtherValue reports whether revocations under issuer, a name of t, depend on a value of s that t lacks. markers are

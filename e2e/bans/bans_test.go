@@ -67,11 +67,23 @@ func testMatrix(t *testing.T, template template, name string) {
 			if got, want := gridOf(rows), gridIn(string(golden), s); got != want && !rewrites {
 				t.Errorf("the results are\n%s\nbut %s has\n%s", got, path, want)
 			}
+			wantWarnings(t, rows)
 
 			mu.Lock()
 			defer mu.Unlock()
 			results[s] = rows
 		})
+	}
+}
+
+// wantWarnings checks what no golden file may excuse: an admin API or a command that reports a false success in silence.
+func wantWarnings(t *testing.T, rows []row) {
+	for _, c := range slices.Concat(rows...) {
+		isFalse := c.outcome == tokenPasses || c.outcome == staysBanned || c.outcome == wrongLookUp
+		if isFalse && !c.by.isMethod && !c.isOfLastRelease && !c.reply.isAboutNames() {
+			t.Errorf("after a ban by %s, %s has the result %s for %q, and gives no warning: %s",
+				c.banner.label, c.by.label, c.outcome, c.action, c.reply.text)
+		}
 	}
 }
 
@@ -82,17 +94,20 @@ func play(t *testing.T, s setUp, db *sqltest.Database) (rows []row) {
 		running := &site{T: t, setUp: s, db: db, pool: openPool(t, db)}
 		rows = running.play()
 	}
-	if s.fleet != inProcess {
+	if s.fleet == inProcess {
+		inVirtualTime(t, playIn)
+	} else {
 		playIn(t)
-		return rows
 	}
+	return rows
+}
 
+func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	now := time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(now)) // The virtual clock begins in the year 2000.
-		playIn(t)
+		test(t)
 	})
-	return rows
 }
 
 // template is the dump of a list without settings. A guard that finds no tables would wait for a restore.

@@ -30,8 +30,9 @@ type cell struct {
 	action action // In the cell that is only a ban, this is ban, and by is the banner.
 	user   string
 
-	reply   reply // This is the answer to the action.
-	outcome outcome
+	reply           reply // This is the answer to the action.
+	isOfLastRelease bool  // A program of the last release has given that answer.
+	outcome         outcome
 }
 
 func (c *cell) changesBan() bool { return c.action == lift || c.action == shorten }
@@ -69,7 +70,7 @@ func (s *site) play() []row {
 		s.secondProgram.stop()
 		s.start(false)
 	}
-	s.awaitLog()
+	s.awaitLog(s.apiProgram, s.secondProgram)
 
 	for _, r := range rows {
 		if r[0].outcome == fails {
@@ -81,7 +82,7 @@ func (s *site) play() []row {
 			s.act(c, c.by, c.action)
 		}
 	})
-	s.awaitLog()
+	s.awaitLog(s.apiProgram, s.secondProgram)
 	lastEnd := time.Now().Add(shortBan)
 	fixtures.Eventually(s, "the shortened bans have ended", func() bool { return time.Now().After(lastEnd) })
 
@@ -128,13 +129,14 @@ func (s *site) banUser(c *cell) {
 }
 
 func (s *site) act(c *cell, e entrance, a action) {
+	c.isOfLastRelease = e.isOld()
 	if c.reply = s.do(e, a, c.user); !c.reply.isSuccess {
 		c.outcome = fails
 	}
 }
 
 // awaitLog waits until each program has read all that the log holds. On a busy machine, a request can return earlier.
-func (s *site) awaitLog() {
+func (s *site) awaitLog(programs ...*program) {
 	s.barriers++
 	user := fmt.Sprint("barrier", s.barriers)
 	fixtures.Eventually(s, "the barrier is stored", func() bool {
@@ -142,7 +144,7 @@ func (s *site) awaitLog() {
 	})
 
 	question := fmt.Sprintf(`{"sub": %q, "iss": %q}`, user, s.api.issuer())
-	for _, p := range []*program{s.apiProgram, s.secondProgram} {
+	for _, p := range programs {
 		if p == nil {
 			continue
 		}

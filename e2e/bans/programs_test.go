@@ -94,7 +94,7 @@ func (s *site) startSecond(isOld bool) {
 	case s.fleet == inProcess:
 		s.secondProgram = s.open(s.second.settings, s.role.protects)
 	case s.role.follows:
-		s.secondProgram = s.launchFollower()
+		s.secondProgram = s.launchFollower(s.second.settings)
 	default:
 		s.secondProgram = s.launchMember(s.second.settings, isOld)
 	}
@@ -193,14 +193,14 @@ func (s *site) launchMember(own settings, isOld bool, env ...string) *program {
 	return s.launchService(own, isOld, args, append(env, "RESCIND_GOSSIP_OFF=true"))
 }
 
-func (s *site) launchFollower() *program {
+func (s *site) launchFollower(own settings) *program {
 	key, _, err := sqllog.Inspect(s.Context(), s.pool, "rescind", nil, time.Now)
 	launch.Must(s, err)
 	env := []string{
 		"RESCIND_CLUSTER_FOLLOW=" + s.feed,
 		"RESCIND_FOLLOW_KEY=" + stream.DeriveKeys(key, "rescind").FollowerText(),
 	}
-	p := s.launchService(s.second.settings, false, nil, env)
+	p := s.launchService(own, false, nil, env)
 	s.awaitRow(s.api.issuer(), "claims LIKE '%parent%'")
 	return p
 }

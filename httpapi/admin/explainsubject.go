@@ -2,10 +2,13 @@ package admin
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"rescind"
 	"rescind/httpapi/wire"
+	"rescind/internal/duration"
+	"rescind/internal/logout"
 	"rescind/token"
 )
 
@@ -60,9 +63,29 @@ func (e *Endpoints) lookUp(iss wire.Text, subject string) (s token.SubjectStatus
 	if err != nil {
 		return s, nil, aboutSubject(err)
 	}
+
+	names := logout.NamesOf(e.Logout, issuer)
+	for _, name := range slices.Concat(names.AlsoUnder, names.LiftUnder) {
+		other, err := e.Verifier.ExplainSubject(name, subject)
+		if err != nil {
+			return s, nil, err
+		}
+		s = combined(s, other)
+	}
+
 	warnings = rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}.Warnings()
 	if _, trusted := e.Verifier.Issuer(s.Issuer); !trusted {
 		warnings = append(warnings, "This node does not trust the issuer. Check its spelling.")
 	}
+	warnings = append(warnings, logout.WarningsOf(e.Logout, names, subject, s.SuspendedUntil)...)
 	return s, append(warnings, e.Verifier.SubjectWarnings(issuer, subject)...), nil
+}
+
+// combined returns s with the later suspension and the later logout of s and other.
+func combined(s, other token.SubjectStatus) token.SubjectStatus {
+	s.SuspendedUntil = duration.Later(s.SuspendedUntil, other.SuspendedUntil)
+	if other.Logout != nil && (s.Logout == nil || other.Logout.Record.IssuedBefore > s.Logout.Record.IssuedBefore) {
+		s.Logout = other.Logout
+	}
+	return s
 }

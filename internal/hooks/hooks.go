@@ -47,6 +47,9 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// application has verified the token. The function is nil except at a guard with a database.
 	Readers func(iss string, isVouched bool) ([]Issuer, error)
 
+	// Recorded is nil except at a member with a database, at a follower, and in a command.
+	Recorded atomic.Pointer[Recorded]
+
 	// HasSeenOtherName reports whether the settings have named a token's user or session, whichever key revokes,
 	// differently from that token's standard claim.
 	HasSeenOtherName func(key rescind.Key) bool

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"rescind/internal/hooks"
 	"rescind/internal/problem"
 	"rescind/internal/recordfmt"
 	"rescind/token"
@@ -18,32 +19,30 @@ import (
 // File's other errors, the caller still stores the record.
 var ErrWouldCross = errors.New("nothing is stored, because the record would also apply to another application")
 
+// Proof says what the caller of a logout has presented.
+type Proof int
+
+const (
+	NoToken       Proof = iota // The caller names a user or a session.
+	VerifiedToken              // The guard has verified the caller's token.
+	VouchedClaims              // The application has verified the token. Replicas that do so too ignore its iss.
+)
+
 // Logout holds the facts on which the filing of a logout, a suspension or a reinstatement depends.
 type Logout struct {
-	Own token.TrustedIssuer // This is the guard's issuer.
+	Own   token.TrustedIssuer // This is the guard's issuer.
+	Proof Proof
 
-	// HasSeenToken means that the guard has seen a well-signed token, so its name is no mistake.
+	// HasSeenToken means that the guard has seen a well-signed token for its audience, so its name is no mistake.
 	HasSeenToken bool
 
-	// IsOfToken means that the logout came with a token, and Iss is that token's iss. Otherwise the logout names a user
-	// or a session, and Iss is the iss of the first token that the guard has seen.
-	IsOfToken bool
-	Iss       string
-
-	// IsVouched means that the application has verified the logout's token. Replicas that do so too ignore its iss.
-	IsVouched bool
+	// Iss is the iss of the caller's token. With NoToken, it is the iss of the first token that the guard has seen.
+	Iss string
 }
 
 // Filing is what the recorded settings add to a logout, which is always stored under the guard's own name.
 type Filing struct {
-	// AlsoUnder lists the other issuer names under which the logout is stored.
-	AlsoUnder []string
-
-	// LiftUnder lists further names under which a reinstatement lifts a suspension, if there is one.
-	LiftUnder []string
-
-	// MayHaveTwin means that a suspension under the guard's name may have been stored under the default name too.
-	MayHaveTwin bool
+	hooks.Names
 
 	// Readers are the settings of the replicas that must see the logout of a token. Each has the name under which those
 	// replicas find the logout.
@@ -51,66 +50,80 @@ type Filing struct {
 }
 
 // File decides how a logout is filed. An error means that the logout may end nothing, or would reach another
-// application, and names the setting.
-//
-//	the guard                         also files under
-//	has no name                       the names of the one application whose tokens it accepts
-//	has a name that nothing confirms  the default name, if that is the only other row and has the guard's secret
-//	has a confirmed name              nothing
-//
-// A guard with a name thus never files under the name of a second application. A guard without a name would do so if a
-// second named application also looks users up under the default name. If that application has another secret, and the
-// guard's own application has seen a token, a logout that names a user or a session gets ErrWouldCross.
+// application, and names the setting. The manual's page on bans has the same rules as a table.
 func File(l Logout, table Table) (Filing, error) {
-	isConfirmed := l.HasSeenToken || table.has(l.isConfirmedBy)
-	others := table.where(func(row recorded) bool { return row.Issuer != l.Own.Issuer })
+	choose := l.targetsOfNamed
+	if IsUnnamed(l.Own) {
+		choose = l.targetsOfUnnamed
+	}
+	targets, err := choose(table)
+	if err != nil {
+		return Filing{}, err
+	}
+	return l.filingUnder(targets, table), nil
+}
 
-	var targets Table
+// targetsOfNamed returns the rows under which a guard with a name also files. It never files under the name of a second
+// application.
+func (l Logout) targetsOfNamed(table Table) (Table, error) {
+	others := l.otherRows(table)
 	switch {
-	case isUnnamed(l.Own):
-		targets = l.acceptedRows(table)
-	case !isConfirmed && isOnlyUnnamedWithSameSecret(others):
-		targets = others
+	case l.HasSeenToken, table.has(l.isConfirmedBy): // The name is right.
+		return nil, nil
+	case isOnlyUnnamedWithSameSecret(others): // The guard may have the iss of an API without a name.
+		return others, nil
+	case l.isUnrivalled(table): // The application is new.
+		return nil, nil
 	}
+	return nil, l.errUnconfirmed(others)
+}
 
-	crossed := l.crossedRows(table, targets)
+// targetsOfUnnamed returns the rows under which a guard without a name also files.
+func (l Logout) targetsOfUnnamed(table Table) (Table, error) {
+	application := l.acceptedRows(table)
+	crossed := l.crossedRows(table, application)
 	switch {
-	case !targets.isOneApplication():
-		return Filing{}, l.errMayMiss("several applications have this secret", targets)
-	case !l.IsOfToken && targets.has(recorded.isProven) && len(crossed) > 0:
-		return Filing{}, l.errWouldCross(crossed)
-	case len(targets) > 0, l.HasSeenToken:
-	case table.has(l.isInDoubtOf), !isConfirmed && !l.isUnrivalled(table):
-		return Filing{}, l.errMayMiss("this program has seen no token, and the replicas use other names", others)
+	case !application.isOneApplication():
+		return nil, l.errMayMiss("several applications have this secret", application)
+	case l.Proof == NoToken && application.has(recorded.isProven) && len(crossed) > 0:
+		return nil, l.errWouldCross(crossed)
+	case len(application) > 0:
+		return application, nil
+	case l.HasSeenToken: // No named application shares the guard's tokens, so the guard is an application itself.
+		return nil, nil
+	case table.has(l.isInDoubtOf):
+		return nil, l.errUnconfirmed(l.otherRows(table))
+	case table.has(l.isConfirmedBy), l.isUnrivalled(table): // The application has no name either, or is new.
+		return nil, nil
 	}
-
-	filing := l.filingUnder(targets)
-	filing.MayHaveTwin = !isUnnamed(l.Own) && (len(others) == 0 || isOnlyUnnamedWithSameSecret(others))
-	filing.LiftUnder = append(filing.LiftUnder, others.where(l.isAliasOf).names()...)
-	for _, row := range table.where(l.isLookedUpBy) {
-		row.Issuer = l.Own.Issuer
-		filing.Readers = append(filing.Readers, row.TrustedIssuer)
-	}
-	return filing, nil
+	return nil, l.errUnconfirmed(l.otherRows(table))
 }
 
 // acceptedRows is for a guard without a name. It returns the rows of the named applications whose tokens the logout
-// should end.
+// should end. Either a token chooses them, or the secret does.
 func (l Logout) acceptedRows(table Table) Table {
-	named := table.where(recorded.isNamed)
 	acceptsToken := func(row recorded) bool { return l.HasSeenToken && row.mayAccept(l.Iss) }
+	named := table.where(recorded.isNamed)
+	byToken := named.where(acceptsToken)
+	bySecret := named.where(func(row recorded) bool { return row.hasSameSecret() || acceptsToken(row) })
 
-	mayIgnoreIss := l.IsVouched && !named.has(acceptsToken)
-	isSettledByToken := l.IsOfToken && l.HasSeenToken && !mayIgnoreIss
-	if isSettledByToken || len(l.Own.Audience) > 0 { // With an audience, a shared secret does not imply shared tokens.
-		return named.where(acceptsToken)
+	switch {
+	case len(l.Own.Audience) > 0: // With an audience, a shared secret does not imply shared tokens.
+		return byToken
+	case !l.HasSeenToken:
+		return bySecret
+	case l.Proof == VerifiedToken:
+		return byToken
+	case l.Proof == VouchedClaims && len(byToken) > 0:
+		return byToken
+	case !bySecret.isOneApplication() && !bySecret.has(recorded.isProven):
+		return byToken // The row of a misspelt script must not make the API's own bans fail.
 	}
+	return bySecret
+}
 
-	rows := named.where(func(row recorded) bool { return row.hasSameSecret() || acceptsToken(row) })
-	if l.HasSeenToken && !rows.isOneApplication() && !rows.has(recorded.isProven) {
-		return rows.where(acceptsToken) // The row of a misspelt script must not make the API's own bans fail.
-	}
-	return rows
+func (l Logout) otherRows(table Table) Table {
+	return table.where(func(row recorded) bool { return row.Issuer != l.Own.Issuer })
 }
 
 func isOnlyUnnamedWithSameSecret(rows Table) bool {
@@ -138,13 +151,13 @@ func (l Logout) isUnrivalled(table Table) bool {
 // isInDoubtOf reports whether a guard without a name cannot tell if row has its secret. A row with the default name
 // does not settle that, because a back office may have written it.
 func (l Logout) isInDoubtOf(row recorded) bool {
-	return isUnnamed(l.Own) && row.secret == hiddenSecret && !row.lists(l.Own.Issuer)
+	return row.secret == hiddenSecret && !row.lists(l.Own.Issuer)
 }
 
 // isAliasOf reports whether row belongs to the guard's application, and lists the guard's name. The application's own
 // suspensions are stored under the row's name.
 func (l Logout) isAliasOf(row recorded) bool {
-	return !isUnnamed(l.Own) && row.lists(l.Own.Issuer) && row.secret != otherSecret
+	return !IsUnnamed(l.Own) && row.lists(l.Own.Issuer) && row.secret != otherSecret
 }
 
 // crossedRows returns the named applications with another secret that would find the records of a guard without a name.
@@ -154,17 +167,18 @@ func (l Logout) crossedRows(table, targets Table) Table {
 	return table.where(func(row recorded) bool {
 		isFormerName := targets.has(func(target recorded) bool { return target.lists(row.Issuer) })
 		isOtherApplication := row.isNamed() && row.secret == otherSecret && !isFormerName
-		return isUnnamed(l.Own) && isOtherApplication && row.lists(l.Own.Issuer)
+		return isOtherApplication && row.lists(l.Own.Issuer)
 	})
 }
 
 // isLookedUpBy reports whether row's writer looks the token up under the guard's name. A guard without a name also
 // looks each token up under its iss.
 func (l Logout) isLookedUpBy(row recorded) bool {
-	return l.IsOfToken && (row.lists(l.Own.Issuer) || (!row.isNamed() && row.hasSameSecret()))
+	return l.Proof != NoToken && (row.lists(l.Own.Issuer) || (!row.isNamed() && row.hasSameSecret()))
 }
 
-func (l Logout) filingUnder(targets Table) (filing Filing) {
+// filingUnder returns the filing of a logout that is also stored under the names of targets.
+func (l Logout) filingUnder(targets, table Table) (filing Filing) {
 	for _, row := range targets {
 		if row.Issuer != l.Own.Issuer {
 			filing.AlsoUnder = append(filing.AlsoUnder, row.Issuer)
@@ -176,7 +190,17 @@ func (l Logout) filingUnder(targets Table) (filing Filing) {
 			}
 		}
 	}
+
+	filing.LiftUnder = append(filing.LiftUnder, l.otherRows(table).where(l.isAliasOf).names()...)
+	for _, row := range table.where(l.isLookedUpBy) {
+		row.Issuer = l.Own.Issuer
+		filing.Readers = append(filing.Readers, row.TrustedIssuer)
+	}
 	return filing
+}
+
+func (l Logout) errUnconfirmed(others Table) error {
+	return l.errMayMiss("this program has seen no token, and the replicas use other names", others)
 }
 
 // errMayMiss has the status 503, because a client must not conclude that it is logged out.

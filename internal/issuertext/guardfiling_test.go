@@ -52,10 +52,12 @@ func TestFile(t *testing.T) {
 	after := func(own token.TrustedIssuer, iss string) Logout {
 		return Logout{Own: own, HasSeenToken: true, Iss: iss}
 	}
-	ofToken := func(iss string) Logout { return Logout{Own: onlySecret, HasSeenToken: true, IsOfToken: true, Iss: iss} }
+	ofToken := func(iss string) Logout {
+		return Logout{Own: onlySecret, HasSeenToken: true, Proof: VerifiedToken, Iss: iss}
+	}
 	vouched := func(iss string) Logout {
 		logout := ofToken(iss)
-		logout.IsVouched = true
+		logout.Proof = VouchedClaims
 		return logout
 	}
 
@@ -123,7 +125,7 @@ func TestFile(t *testing.T) {
 
 func TestFileKeepsTheDefaultNameFromASecondApplication(t *testing.T) {
 	script := Logout{Own: onlySecret}
-	ofToken := Logout{Own: onlySecret, HasSeenToken: true, IsOfToken: true, Iss: "shop"}
+	ofToken := Logout{Own: onlySecret, HasSeenToken: true, Proof: VerifiedToken, Iss: "shop"}
 	unnamedAPI := Logout{Own: onlySecret, HasSeenToken: true}
 	namedScript := Logout{Own: token.TrustedIssuer{Issuer: "shop"}}
 
@@ -149,7 +151,7 @@ func TestFileKeepsTheDefaultNameFromASecondApplication(t *testing.T) {
 }
 
 func TestFileFindsTheSessionClaims(t *testing.T) {
-	logout := Logout{Own: token.TrustedIssuer{Issuer: "shop"}, HasSeenToken: true, IsOfToken: true, Iss: "shop"}
+	logout := Logout{Own: token.TrustedIssuer{Issuer: "shop"}, HasSeenToken: true, Proof: VerifiedToken, Iss: "shop"}
 	filing, _ := File(logout, tableWith("app blog shop"))
 
 	var got []string
@@ -173,15 +175,6 @@ func TestFileSaysWhereABanIsLifted(t *testing.T) {
 		filing, _ := File(Logout{Own: token.TrustedIssuer{Issuer: c.name}}, tableWith(c.rows))
 		if got := strings.Join(filing.LiftUnder, " "); got != c.want {
 			t.Errorf("a script with the former name %s lifts bans under %q", c.name, got)
-		}
-	}
-
-	api := Logout{Own: token.TrustedIssuer{Issuer: "shop"}, HasSeenToken: true}
-	for rows, want := range map[string]bool{
-		"shop": true, "app shop": true, "foreign-app shop": false, "named-app shop": false, "app blog shop": false,
-	} {
-		if filing, _ := File(api, tableWith(rows)); filing.MayHaveTwin != want {
-			t.Errorf("with the rows %s, MayHaveTwin is %v", rows, filing.MayHaveTwin)
 		}
 	}
 }

@@ -2,7 +2,8 @@
 // The text says how tokens are named and dated, which is all that a logout needs. It holds no key and no secret.
 //
 // A parent sends the same text to its followers. [Comparison] makes a follower judge tokens by it. [File] decides
-// how a guard files a logout by the texts in its database.
+// how a guard files a logout by the texts in its database, [FileForAdmin] does so for its admin API, and
+// [Table.Neighbours] finds the other names under which a user may be suspended.
 package issuertext
 
 import (

@@ -16,6 +16,7 @@ type Table []recorded
 type recorded struct {
 	token.TrustedIssuer
 	isTentative bool
+	hasSecret   bool // The writer's tokens have an HMAC.
 	secret      secretMatch
 }
 
@@ -46,7 +47,12 @@ func TableOf(read *issuerrow.Snapshot) (table Table) {
 		case row.Fingerprints == 0 && c.HasSecret:
 			secret = hiddenSecret
 		}
-		table = append(table, recorded{TrustedIssuer: c.issuer(row.Issuer), isTentative: row.IsTentative(), secret: secret})
+		table = append(table, recorded{
+			TrustedIssuer: c.issuer(row.Issuer),
+			isTentative:   row.IsTentative(),
+			hasSecret:     c.HasSecret || row.Fingerprints != 0,
+			secret:        secret,
+		})
 	}
 	return table
 }
@@ -61,6 +67,15 @@ func (t Table) where(holds func(recorded) bool) (rows Table) {
 }
 
 func (t Table) has(holds func(recorded) bool) bool { return slices.ContainsFunc(t, holds) }
+
+func (t Table) find(issuer string) (_ recorded, isRecorded bool) {
+	for _, row := range t {
+		if row.Issuer == issuer {
+			return row, true
+		}
+	}
+	return recorded{}, false
+}
 
 func (t Table) names() (names []string) {
 	for _, row := range t {
@@ -81,12 +96,12 @@ func (t Table) isOneApplication() bool {
 	return true
 }
 
-// isUnnamed reports whether issuer is that of a guard without an issuer's name, which accepts every iss.
-func isUnnamed(issuer token.TrustedIssuer) bool {
+// IsUnnamed reports whether issuer is that of a guard without an issuer's name, which accepts every iss.
+func IsUnnamed(issuer token.TrustedIssuer) bool {
 	return issuer.Issuer == recordfmt.GuardIssuer && issuer.AllowAnyIss
 }
 
-func (r recorded) isNamed() bool          { return !isUnnamed(r.TrustedIssuer) }
+func (r recorded) isNamed() bool          { return !IsUnnamed(r.TrustedIssuer) }
 func (r recorded) isProven() bool         { return !r.isTentative }
 func (r recorded) hasSameSecret() bool    { return r.secret == sameSecret }
 func (r recorded) lists(name string) bool { return listsName(r.TrustedIssuer, name) }

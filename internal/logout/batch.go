@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/nodeapi"
+	"rescind/internal/recordfmt"
 	"rescind/internal/rules"
 )
 
@@ -29,6 +31,8 @@ const (
 type Batch struct {
 	audited, silent *Service
 
+	defaultNames func() hooks.Names // This is NamesOf for the default name. It reads the database only once.
+
 	mu            sync.Mutex // guards the fields below
 	narrow, broad int        // logouts that were started
 	stored        map[rescind.Scope]int
@@ -44,11 +48,19 @@ type Batch struct {
 func (s *Service) NewBatch() *Batch {
 	silent := *s
 	silent.Log = slog.New(slog.DiscardHandler)
-	return &Batch{audited: s, silent: &silent, stored: make(map[rescind.Scope]int)}
+	return &Batch{
+		audited:      s,
+		silent:       &silent,
+		defaultNames: sync.OnceValue(func() hooks.Names { return NamesOf(s, recordfmt.GuardIssuer) }),
+		stored:       make(map[rescind.Scope]int),
+	}
 }
 
 // Revoke is [Service.Revoke] for one logout of the batch.
 func (b *Batch) Revoke(ctx context.Context, req Request) (Outcome, error) {
+	if req.Action == Revoke && b.audited.needsNames(req) {
+		FileUnder(&req, b.defaultNames())
+	}
 	out, err := b.serviceFor(req.Scope).Revoke(ctx, req)
 	if err == nil {
 		b.count(req, out)

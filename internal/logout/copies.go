@@ -1,40 +1,151 @@
 package logout
 
+// A request may be stored under several issuer names, because a program without a name files under the default name and
+// under the application's. This file has the only rule that finds the copies of an earlier suspension.
+
 import (
 	"context"
+	"fmt"
+	"slices"
+	"time"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/nodeapi"
+	"rescind/internal/recordfmt"
 )
 
-// AlsoUnder makes the service carry req out under further issuer names, which its verifier need not know. Those records
-// are stored first, so the confirmation of req covers them.
-func AlsoUnder(req *Request, issuers []string) { req.alsoUnder = issuers }
+// copiesEndWithin is how far apart the ends of two copies can lie. Release 0.11 dates each copy by itself, within one
+// call of a guard.
+const copiesEndWithin = DefaultAckTimeout
 
-// copies returns r.Revocation under each name from AlsoUnder.
-func (r Request) copies() (copies []rescind.Revocation) {
-	for _, issuer := range r.alsoUnder {
-		r.Issuer = issuer
-		copies = append(copies, r.Revocation)
+// FileUnder makes the service carry req out under further issuer names, which its verifier need not know. Those records
+// are stored first, so the confirmation of req covers them. Without this call, an administrator's request gets its
+// names from NamesOf.
+func FileUnder(req *Request, names hooks.Names) { req.names = &names }
+
+// NamesOf returns the other names that matter to an administrator's request about issuer. It may read the database.
+func NamesOf(s *Service, issuer string) hooks.Names {
+	if s.verifier == nil {
+		return hooks.Names{}
 	}
-	return copies
+	recorded := hooks.Of(s.verifier).Recorded.Load()
+	if recorded == nil {
+		return hooks.Names{}
+	}
+	return recorded.NamesOf(s.ownName(issuer))
 }
 
-func (r Request) copiedKeys() (keys []rescind.Key) {
-	for _, copied := range r.copies() {
-		keys = append(keys, copied.Key)
+// ownName replaces an alias by the name of its issuer.
+func (s *Service) ownName(issuer string) string {
+	if s.Names == nil {
+		return issuer
+	}
+	return s.Names(rescind.Key{Issuer: issuer})[0].Issuer
+}
+
+// needsNames reports whether req must wait for NamesOf before it is stored. Other requests do not, so a database that
+// does not answer cannot delay their effect.
+func (s *Service) needsNames(req Request) bool {
+	switch {
+	case req.names != nil:
+		return false
+	case req.Action != Revoke && !s.endOf(recordfmt.GuardIssuer, req.ID).IsZero(): // That suspension may be a copy.
+		return true
+	}
+	return req.Protocol == Administrator && s.ownName(req.Issuer) == recordfmt.GuardIssuer
+}
+
+// endOf returns when the suspension of a user under issuer ends, or the zero time if there is none.
+func (s *Service) endOf(issuer, user string) time.Time {
+	if end, isSuspended := s.Abilities.SuspendedUntil(issuer, user); isSuspended {
+		return end
+	}
+	return time.Time{}
+}
+
+// outlasts reports whether the end a lies later than that of a copy of b could.
+func outlasts(a, b time.Time) bool { return a.After(b.Add(copiesEndWithin)) }
+
+// copiedKeys returns the keys besides req.Key under which req is stored.
+func (s *Service) copiedKeys(req Request) (keys []rescind.Key) {
+	if req.names == nil {
+		return nil
+	}
+
+	issuers := slices.Clone(req.names.AlsoUnder)
+	for _, issuer := range req.names.LiftUnder {
+		if req.Action == Reinstate && !s.endOf(issuer, req.ID).IsZero() {
+			issuers = append(issuers, issuer)
+		}
+	}
+	for _, neighbour := range req.names.Neighbours {
+		if req.Action != Revoke && neighbour.MayHoldCopy && s.holdsCopy(neighbour.Name, req.Key) {
+			issuers = append(issuers, neighbour.Name)
+		}
+	}
+
+	slices.Sort(issuers)
+	for _, issuer := range slices.Compact(issuers) {
+		key := req.Key
+		key.Issuer = issuer
+		if key.Scope == rescind.ScopeIss && key.ID != "" { // In this scope, the ID repeats the issuer's name.
+			key.ID = issuer
+		}
+		keys = append(keys, key)
 	}
 	return keys
 }
 
-// suspendCopies stores the suspension of req under each name from AlsoUnder.
-func (s *Service) suspendCopies(ctx context.Context, node nodeapi.Suspender, req Request) error {
+// holdsCopy reports whether a user's suspension under issuer is a copy of one under the user's own issuer, or under an
+// alias of that issuer. Copies end together, because one call has stored them.
+func (s *Service) holdsCopy(issuer string, user rescind.Key) bool {
+	end := s.endOf(issuer, user.ID)
+	endsWithIt := func(own rescind.Key) bool {
+		ownEnd := s.endOf(own.Issuer, own.ID)
+		return own.Issuer != issuer && !outlasts(end, ownEnd) && !outlasts(ownEnd, end)
+	}
+	return !end.IsZero() && slices.ContainsFunc(append(s.otherSuspensions(user), user), endsWithIt)
+}
+
+// suspendCopies stores the suspension of req under each of keys.
+func (s *Service) suspendCopies(ctx context.Context, node nodeapi.Suspender, req Request, keys []rescind.Key) error {
 	req.Ack = rescind.AckLocal
-	for _, copied := range req.copies() {
-		req.Revocation = copied
+	for _, req.Key = range keys {
 		if _, err := s.suspend(ctx, node, req, nil); !nodeapi.Stored(err) {
 			return err
 		}
 	}
 	return nil
+}
+
+// warningsOfNeighbours is WarningsOf for a suspension or a reinstatement that has just been stored.
+func (s *Service) warningsOfNeighbours(req Request) []string {
+	if req.Protocol != Administrator && req.Action == Suspend { // A guard logs its own advice on rivals, and only once.
+		return nil
+	}
+	if req.names == nil {
+		FileUnder(&req, NamesOf(s, req.Issuer))
+	}
+	return WarningsOf(s, *req.names, req.ID, s.endOf(req.Issuer, req.ID))
+}
+
+// WarningsOf returns the doubts of names, and a warning for each neighbour under which a user's suspension ends at
+// another time than end. The zero time means that the user is not suspended.
+func WarningsOf(s *Service, names hooks.Names, user string, end time.Time) []string {
+	const advice = " If that is the same application, repeat the request under that name, for example with --database " +
+		"and --iss. Then give all of its programs the same guard.Config.Issuer.Issuer, and delete the row of the unused " +
+		"name in rescind_settings."
+
+	warnings := slices.Clone(names.Doubts)
+	for _, neighbour := range names.Neighbours {
+		switch theirs := s.endOf(neighbour.Name, user); {
+		case outlasts(theirs, end):
+			warnings = append(warnings, fmt.Sprintf("The user stays suspended under the issuer %q.", neighbour.Name)+advice)
+		case neighbour.IsRival && outlasts(end, theirs):
+			warnings = append(warnings, fmt.Sprintf("This suspension does not apply under the issuer %q, whose programs "+
+				"may accept the same tokens.", neighbour.Name)+advice)
+		}
+	}
+	return warnings
 }

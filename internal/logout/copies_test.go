@@ -3,11 +3,14 @@ package logout
 import (
 	"context"
 	"log/slog"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/nodeapi"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -32,7 +35,7 @@ func TestARequestAppliesUnderItsOtherNames(t *testing.T) {
 			{Reinstate, time.Second, rescind.Valid},
 		} {
 			req := Request{Revocation: rescind.Revocation{Key: own}, Action: step.action}
-			AlsoUnder(&req, []string{"app"})
+			FileUnder(&req, hooks.Names{AlsoUnder: []string{"app"}})
 			_, err := s.Revoke(t.Context(), req)
 
 			lookup := rescind.Token{Issuer: "app", Subject: "ada", IssuedAt: rescind.MillisOf(time.Now().Add(step.issued))}
@@ -65,6 +68,184 @@ func TestALogoutThatCancelsItsOwnContextStillWaits(t *testing.T) {
 		cancel(token.ErrRevoked)
 		if isCutShort := awaitNextLogin(ctx, Request{}, NextLogin(time.Now()), maxLoginWait); isCutShort {
 			t.Error("the wait for the next login has ended early")
+		}
+	})
+}
+
+// slowNode takes a while to store each suspension, as a busy database does.
+type slowNode struct {
+	*rescindtest.Node
+	delay time.Duration
+}
+
+func (n *slowNode) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
+	time.Sleep(n.delay)
+	return n.Node.Suspend(ctx, s, ack)
+}
+
+// namesRig is the admin API of a node that knows other names.
+type namesRig struct {
+	*testing.T
+	*Service
+	list  *slowNode
+	names hooks.Names
+	reads int
+}
+
+func withNames(t *testing.T, names hooks.Names, test func(*namesRig)) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &namesRig{T: t, list: &slowNode{Node: rescindtest.NewNode(time.Now)}, names: names}
+		verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{Checker: r.list, MaxLifetime: time.Hour})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer verifier.Close()
+		hooks.Of(verifier).Recorded.Store(&hooks.Recorded{NamesOf: func(string) hooks.Names {
+			r.reads++
+			return r.names
+		}})
+
+		r.Service = New(r.list, verifier, slog.New(slog.DiscardHandler))
+		r.AckTimeout = time.Minute
+		r.Warnings = &Warnings{OfIssuer: verifier.Warnings}
+		test(r)
+	})
+}
+
+func about(issuer string, action Action) Request {
+	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: "ada"}
+	return Request{Revocation: rescind.Revocation{Key: key}, Action: action, Protocol: Administrator}
+}
+
+// ask returns the warnings of a request.
+func (r *namesRig) ask(req Request) string {
+	r.Helper()
+	out, err := r.Revoke(r.Context(), req)
+	if err != nil {
+		r.Fatal(err)
+	}
+	return strings.Join(out.Warnings, "\n")
+}
+
+// store suspends the user as another program would.
+func (r *namesRig) store(issuer string) {
+	r.Helper()
+	ban := rescind.Suspension{Issuer: issuer, Subject: "ada"}
+	if _, err := r.list.Suspend(r.Context(), ban, rescind.AckLocal); err != nil {
+		r.Fatal(err)
+	}
+}
+
+func neighbour(name string, mayHoldCopy, isRival bool) hooks.Names {
+	return hooks.Names{Neighbours: []hooks.Neighbour{{Name: name, MayHoldCopy: mayHoldCopy, IsRival: isRival}}}
+}
+
+func TestADecisionActsOnTheCopiesOfABan(t *testing.T) {
+	for name, c := range map[string]struct {
+		apart       time.Duration
+		mayHoldCopy bool
+		isCopy      bool
+	}{
+		"one call":     {apart: copiesEndWithin, mayHoldCopy: true, isCopy: true},
+		"two calls":    {apart: copiesEndWithin + time.Millisecond, mayHoldCopy: true},
+		"another name": {},
+	} {
+		for _, order := range [][]string{{"app", "shop"}, {"shop", "app"}} {
+			withNames(t, neighbour("app", c.mayHoldCopy, false), func(r *namesRig) {
+				r.store(order[0])
+				time.Sleep(c.apart)
+				r.store(order[1])
+
+				time.Sleep(time.Hour)
+				r.ask(about("shop", Suspend))
+				shortening := about("shop", Suspend)
+				shortening.Until = time.Now().Add(time.Hour)
+				r.ask(shortening)
+				if isShortened := r.endOf("app", "ada").Equal(shortening.Until); isShortened != c.isCopy {
+					r.Errorf("%s: the other ban ends at %v", name, r.endOf("app", "ada"))
+				}
+
+				warnings := r.ask(about("shop", Reinstate))
+				isLifted := r.endOf("app", "ada").IsZero()
+				if isLifted != c.isCopy || strings.Contains(warnings, `stays suspended under the issuer "app"`) == isLifted {
+					r.Errorf("%s: the other ban is lifted: %v; the warnings are %q", name, isLifted, warnings)
+				}
+			})
+		}
+	}
+}
+
+func TestCopiesEndTogetherAtASlowNode(t *testing.T) {
+	withNames(t, hooks.Names{AlsoUnder: []string{"shop"}}, func(r *namesRig) {
+		r.list.delay = 2 * copiesEndWithin
+		r.ask(about("app", Suspend))
+		if end := r.endOf("app", "ada"); end.IsZero() || !end.Equal(r.endOf("shop", "ada")) {
+			r.Errorf("the copies end at %v and at %v", end, r.endOf("shop", "ada"))
+		}
+	})
+}
+
+func TestOnlyAnAdministratorIsWarnedOfARival(t *testing.T) {
+	for _, isRival := range []bool{true, false} {
+		withNames(t, neighbour("app", true, isRival), func(r *namesRig) {
+			req := about("shop", Suspend)
+			if warnings := r.ask(req); strings.Contains(warnings, `does not apply under the issuer "app"`) != isRival {
+				r.Errorf("the warnings are %q", warnings)
+			}
+			req.Protocol = Session
+			if warnings := r.ask(req); warnings != "" {
+				r.Errorf("a guard's method gets the warnings %q", warnings)
+			}
+		})
+	}
+}
+
+func TestALiftUnderAnotherNameIsNoEmptyLift(t *testing.T) {
+	withNames(t, hooks.Names{LiftUnder: []string{"shop"}}, func(r *namesRig) {
+		if warnings := r.ask(about("app", Reinstate)); warnings != nodeapi.WasNotSuspended {
+			r.Errorf("without a ban, the warnings are %q", warnings)
+		}
+		time.Sleep(time.Minute)
+		r.store("shop")
+		if warnings := r.ask(about("app", Reinstate)); warnings != "" || !r.endOf("shop", "ada").IsZero() {
+			r.Errorf("the ban ends at %v, and the warnings are %q", r.endOf("shop", "ada"), warnings)
+		}
+	})
+}
+
+func TestAnAdministratorsRevocationUnderTheDefaultNameIsCopied(t *testing.T) {
+	withNames(t, hooks.Names{AlsoUnder: []string{"shop"}, Doubts: []string{"a doubt"}}, func(r *namesRig) {
+		batch := r.NewBatch()
+		for _, key := range []rescind.Key{
+			{Scope: rescind.ScopeSub, Issuer: "app", ID: "ada"},
+			{Scope: rescind.ScopeIss, Issuer: "app", ID: "app"},
+		} {
+			req := Request{Revocation: rescind.Revocation{Key: key}, Protocol: Administrator}
+			out, err := batch.Revoke(r.Context(), req)
+			if err != nil || !slices.Contains(out.Warnings, "a doubt") {
+				r.Errorf("the warnings are %q, and the error is %v", out.Warnings, err)
+			}
+
+			earlier := rescind.Token{Issuer: "shop", Subject: key.ID, IssuedAt: rescind.MillisOf(time.Now().Add(-time.Second))}
+			if verdict := r.list.Check(earlier); verdict != rescind.Revoked {
+				r.Errorf("after a revocation of %v, the application's token is %v", key.Scope, verdict)
+			}
+		}
+		if r.reads != 1 {
+			r.Errorf("the batch has read the names %d times", r.reads)
+		}
+	})
+}
+
+func TestOtherRevocationsReadNoNames(t *testing.T) {
+	withNames(t, hooks.Names{}, func(r *namesRig) {
+		r.store("app")
+		ownLogout := about("app", Revoke)
+		ownLogout.Protocol = Session
+		r.ask(ownLogout)
+		r.ask(about("shop", Revoke))
+		if r.reads != 0 {
+			r.Errorf("the service has read the names %d times", r.reads)
 		}
 	})
 }

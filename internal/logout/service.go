@@ -149,7 +149,7 @@ type Request struct {
 	// purpose replaces the Purpose of each revocation that is stored, so a caller cannot shorten a logout's wait.
 	purpose rules.Purpose
 
-	alsoUnder []string // see AlsoUnder
+	names *hooks.Names // see FileUnder
 }
 
 // Origin identifies the security event that caused a revocation, so that the revocation is not sent back to the event's
@@ -203,14 +203,24 @@ func isInvalid(err error) bool {
 
 // revoke carries out req.Revocation with all the records that belong to it.
 func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
+	if s.needsNames(req) {
+		FileUnder(&req, NamesOf(s, req.Issuer))
+	}
 	if req.Action != Revoke {
 		return s.decide(ctx, req)
+	}
+	if req.names != nil {
+		req.ExtraWarnings = slices.Concat(req.ExtraWarnings, req.names.Doubts)
 	}
 	if s.Complete != nil && !req.AsItIs {
 		completed, before := s.Complete(req.Revocation)
 		req.Revocation, req.Before = completed, append(slices.Clip(req.Before), before...)
 	}
-	req.Before = append(slices.Clip(req.Before), req.copies()...)
+	for _, key := range s.copiedKeys(req) {
+		copied := req.Revocation
+		copied.Key = key
+		req.Before = append(slices.Clip(req.Before), copied)
+	}
 	lastExpiry := s.expiryToCheck(req)
 	out, err := s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
 		node := nodeapi.WithPurpose(s.Node, req.purpose)

@@ -30,8 +30,7 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 	if node == nil {
 		return Outcome{}, errNoSuspender
 	}
-	isCopied := func(key rescind.Key) bool { return slices.Contains(req.alsoUnder, key.Issuer) }
-	others := slices.DeleteFunc(s.otherSuspensions(req.Key), isCopied)
+	asked := req.Key
 	// Complete replaces an alias by the issuer's name, and chooses a cutoff that allows for the issuer's clock.
 	logout, before := rescind.Revocation{Key: req.Key}, []rescind.Revocation(nil)
 	if s.Complete != nil {
@@ -40,12 +39,19 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 	req.Revocation = logout
 	req.Origin.Reinstated = req.Action == Reinstate
 	req.Origin.Suspended = req.Action == Suspend && req.Until.IsZero()
-	return s.announcingWinners().Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
+
+	copies := s.copiedKeys(req)
+	others := slices.DeleteFunc(s.otherSuspensions(asked), func(key rescind.Key) bool { return slices.Contains(copies, key) })
+	if len(copies) > 0 && req.Until.IsZero() { // The copies get one end, however long the node takes to store them.
+		req.Until = time.Now().Add(rescind.MaxSuspension).Truncate(time.Millisecond)
+	}
+
+	store := func(ctx context.Context) (rescind.Receipt, error) {
 		if req.Action == Reinstate {
-			keys := slices.Concat(req.copiedKeys(), []rescind.Key{req.Key}, others)
+			keys := slices.Concat(copies, []rescind.Key{req.Key}, others)
 			return reinstate(ctx, node, keys, logout.IssuedBefore, req.Ack)
 		}
-		if err := s.suspendCopies(ctx, node, req); err != nil {
+		if err := s.suspendCopies(ctx, node, req, copies); err != nil {
 			return rescind.Receipt{}, err
 		}
 		receipt, err := s.suspend(ctx, node, req, slices.Concat(req.Before, before))
@@ -53,6 +59,13 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 			if _, err := reinstate(ctx, node, others, time.Time{}, rescind.AckLocal); !nodeapi.Stored(err) {
 				return rescind.Receipt{}, err
 			}
+		}
+		return receipt, err
+	}
+	return s.announcingWinners().Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
+		receipt, err := store(ctx)
+		if nodeapi.Stored(err) && req.Protocol.HasReceipt {
+			receipt.Warnings = append(receipt.Warnings, s.warningsOfNeighbours(req)...)
 		}
 		return receipt, err
 	})
@@ -90,6 +103,7 @@ func reinstate(
 	ctx context.Context, node nodeapi.Suspender, keys []rescind.Key, cutoff time.Time, ack rescind.Ack,
 ) (receipt rescind.Receipt, err error) {
 	var latest time.Time
+	wasSuspended := false
 	for i, key := range keys {
 		lift := rescind.Reinstatement{Issuer: key.Issuer, Subject: key.ID, IssuedBefore: cutoff}
 		needed := rescind.AckLocal
@@ -100,8 +114,13 @@ func reinstate(
 			return receipt, err
 		}
 		latest = duration.Later(latest, receipt.IssuedBefore)
+		wasSuspended = wasSuspended || !slices.Contains(receipt.Warnings, nodeapi.WasNotSuspended)
 	}
+
 	receipt.IssuedBefore = latest
+	if wasSuspended {
+		receipt.Warnings = slices.DeleteFunc(receipt.Warnings, func(w string) bool { return w == nodeapi.WasNotSuspended })
+	}
 	return receipt, err
 }
 

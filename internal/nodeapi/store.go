@@ -68,6 +68,9 @@ func Stored(err error) bool { return err == nil || errors.Is(err, rescind.ErrUnc
 // parents' receipts, so the text is part of their protocol.
 const Superseded = "A later suspension or reinstatement of the subject is in effect, and stays in effect."
 
+// WasNotSuspended is the warning in the receipt of a reinstatement that has found no suspension.
+const WasNotSuspended = "The subject was not suspended, as far as this node knows."
+
 // MaxVersions is how many versions a check accepts in one header.
 const MaxVersions = 8
 

@@ -118,7 +118,7 @@ func (r *Replica) Decide(
 	if superseded {
 		receipt.Warnings = append(receipt.Warnings, nodeapi.Superseded)
 	} else if next.Kind == recordfmt.LiftUnknown {
-		receipt.Warnings = append(receipt.Warnings, "The subject was not suspended, as far as this node knows.")
+		receipt.Warnings = append(receipt.Warnings, nodeapi.WasNotSuspended)
 	}
 	return receipt, err
 }

@@ -5,10 +5,12 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/hooks"
 	"rescind/internal/issuerrow"
 	"rescind/internal/issuertext"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
+	"rescind/token"
 )
 
 // passOnEvery is how often a standby reads the settings that the other members have recorded.
@@ -41,6 +43,27 @@ func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
 	defer s.entries.mu.Unlock()
 	s.entries.list = entries
 	startup.RecordSettings(ctx, s.node, s.verifier, entries...)
+}
+
+// consultRecordedSettings lets the admin API of a member with a database find the copies of a suspension.
+func (s *Service) consultRecordedSettings() {
+	reader := startup.SettingsReader(s.node)
+	if reader == nil {
+		return
+	}
+
+	recorded := issuertext.NewRecorded(reader)
+	hooks.Of(s.verifier).Recorded.Store(&hooks.Recorded{
+		NamesOf: func(issuer string) hooks.Names {
+			const mayUseLastRead = true
+			table, err := recorded.Read(mayUseLastRead)
+			if err != nil {
+				return issuertext.Unread()
+			}
+			return table.NamesOf(issuer)
+		},
+		Harmless: func() []string { return recorded.HarmlessTo(token.TrustedIssuer{}) },
+	})
 }
 
 // passOnRecordedSettings keeps a standby's followers up to date until ctx ends. A standby has no issuers of its own,

@@ -127,6 +127,7 @@ func assemble(
 		return nil, err
 	}
 	s.recordSettings(ctx, cfg)
+	s.consultRecordedSettings()
 	api.Rooms = s.limits.stats
 	api.Certificates = s.expiry.list
 	api.Settings = func() httpapi.SettingsStatus { return s.reloader.status() }

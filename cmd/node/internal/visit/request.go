@@ -63,7 +63,7 @@ func (l *List) Post(ctx context.Context, path string, body io.Reader) (status in
 	case strings.HasSuffix(r.URL.Path, admin.SuspendSuffix):
 		handle = l.endpoints.PostSuspend
 	case strings.HasSuffix(r.URL.Path, admin.ReinstateSuffix):
-		handle = l.lifting.PostReinstate
+		handle = l.endpoints.PostReinstate
 	}
 
 	w := &recorder{header: http.Header{}}

@@ -20,6 +20,9 @@ import (
 
 	"rescind/httpapi/admin"
 	"rescind/internal/engine"
+	"rescind/internal/hooks"
+	"rescind/internal/issuerrow"
+	"rescind/internal/issuertext"
 	"rescind/internal/storage/sqllog"
 )
 
@@ -42,7 +45,6 @@ const noLimit = math.MaxInt / 128
 type List struct {
 	node      *engine.Node
 	endpoints *admin.Endpoints
-	lifting   *admin.Endpoints // These endpoints serve reinstatements; see liftTwins.
 }
 
 // Open loads the list. It checks the list, the key and the issuer before it writes anything, and it does not wait for a
@@ -76,11 +78,10 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 		return nil, errors.Join(err, node.Close())
 	}
 
-	warnings := renameWarnings(rows, row)
-	endpoints := newEndpoints(node, verifier, row, warnings, cfg.Audit)
-	lifting := newEndpoints(node, verifier, row, warnings, cfg.Audit)
-	liftTwins(lifting.Logout, rows, row)
-	return &List{node: node, endpoints: endpoints, lifting: lifting}, nil
+	table := issuertext.TableOf(&issuerrow.Snapshot{Rows: rows, Fingerprints: row.Fingerprints})
+	hooks.Of(verifier).Recorded.Store(&hooks.Recorded{NamesOf: table.NamesOf, Harmless: func() []string { return nil }})
+	endpoints := newEndpoints(node, verifier, row, renameWarnings(rows, row), cfg.Audit)
+	return &List{node: node, endpoints: endpoints}, nil
 }
 
 // Close stops the node.

@@ -1,4 +1,4 @@
-package guard
+package issuertext
 
 import (
 	"context"
@@ -28,11 +28,11 @@ func (*slowSettings) LastSettings() *issuerrow.Snapshot { return nil }
 func (*slowSettings) LogOutage() error                  { return nil }
 
 // burst reads the settings for a hundred concurrent logouts.
-func (s *slowSettings) burst(t *testing.T, recorded *recordedSettings) {
+func (s *slowSettings) burst(t *testing.T, recorded *Recorded) {
 	var logouts sync.WaitGroup
 	for range 100 {
 		logouts.Go(func() {
-			if _, err := recorded.read(false); !errors.Is(err, s.err) {
+			if _, err := recorded.Read(false); !errors.Is(err, s.err) {
 				t.Errorf("got the error %v, want %v", err, s.err)
 			}
 		})
@@ -45,7 +45,7 @@ func TestABurstOfLogoutsSharesOneReadOfTheSettings(t *testing.T) {
 	for _, err := range []error{nil, errors.New("down")} {
 		synctest.Test(t, func(t *testing.T) {
 			database := &slowSettings{err: err}
-			recorded := &recordedSettings{reader: database}
+			recorded := NewRecorded(database)
 			for range bursts {
 				database.burst(t, recorded)
 			}

@@ -1,4 +1,4 @@
-package guard
+package issuertext
 
 import (
 	"context"
@@ -8,13 +8,13 @@ import (
 
 	"rescind"
 	"rescind/internal/issuerrow"
-	"rescind/internal/issuertext"
 	"rescind/internal/logout"
+	"rescind/token"
 )
 
-// recordedSettings are the settings that the application's replicas have recorded. The methods are safe for concurrent
-// use. Package singleflight could share the reads, but would add a module to every program that imports guard.
-type recordedSettings struct {
+// Recorded reads the settings that the application's replicas have recorded. Its methods are safe for concurrent use.
+// Package singleflight could share the reads, but would add a module to every program that imports guard.
+type Recorded struct {
 	reader  issuerrow.Reader
 	decoded atomic.Pointer[decodedRead] // The logout of a token usually finds its table here.
 
@@ -33,23 +33,35 @@ type settingsRead struct {
 
 type decodedRead struct {
 	snapshot *issuerrow.Snapshot
-	table    issuertext.Table
+	table    Table
 }
 
-// recent is like read, but does no I/O once the node has read the table after the guard's first token. That read has
+// NewRecorded returns a Recorded that reads through a member's reader.
+func NewRecorded(reader issuerrow.Reader) *Recorded { return &Recorded{reader: reader} }
+
+// HarmlessTo is Table.HarmlessTo for the member's last read. Before the first read, no name is harmless.
+func (r *Recorded) HarmlessTo(own token.TrustedIssuer) []string {
+	last := r.reader.LastSettings()
+	if last == nil {
+		return nil
+	}
+	return r.decode(last).HarmlessTo(own)
+}
+
+// Recent is like Read, but does no I/O once the node has read the table after the guard's first token. That read has
 // the row of the token's application, because an application starts before it mints a token. A guard that listens for
 // followers is never Untried, so it may use an earlier read until the one after its first token has finished.
-func (r *recordedSettings) recent(hasSeenToken bool) (issuertext.Table, error) {
+func (r *Recorded) Recent(hasSeenToken bool) (Table, error) {
 	last := r.reader.LastSettings()
 	if hasSeenToken && last != nil && last.Standing > issuerrow.Untried {
 		return r.decode(last), nil
 	}
-	return r.read(hasSeenToken)
+	return r.Read(hasSeenToken)
 }
 
-// read reads the table. If that fails, a guard that has seen a token falls back on its node's last read. In a
+// Read reads the table. If that fails, a guard that has seen a token falls back on its node's last read. In a
 // known outage it does so at once, because the user's tokens still pass during the read.
-func (r *recordedSettings) read(hasSeenToken bool) (issuertext.Table, error) {
+func (r *Recorded) Read(hasSeenToken bool) (Table, error) {
 	mayFallBack := hasSeenToken && r.reader.LastSettings() != nil
 	if mayFallBack && r.reader.LogOutage() != nil {
 		return r.decode(r.reader.LastSettings()), nil
@@ -71,17 +83,17 @@ func (r *recordedSettings) read(hasSeenToken bool) (issuertext.Table, error) {
 		"cannot tell whether the logout ends their tokens; repeat the logout: %w", rescind.ErrUnavailable, shared.err)
 }
 
-func (r *recordedSettings) decode(snapshot *issuerrow.Snapshot) issuertext.Table {
+func (r *Recorded) decode(snapshot *issuerrow.Snapshot) Table {
 	decoded := r.decoded.Load()
 	if decoded == nil || decoded.snapshot != snapshot {
-		decoded = &decodedRead{snapshot: snapshot, table: issuertext.TableOf(snapshot)}
+		decoded = &decodedRead{snapshot: snapshot, table: TableOf(snapshot)}
 		r.decoded.Store(decoded)
 	}
 	return decoded.table
 }
 
 // join returns the read whose result the caller gets. If that read is new, the caller must run it.
-func (r *recordedSettings) join() (_ *settingsRead, isNew bool) {
+func (r *Recorded) join() (_ *settingsRead, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	isNew = r.shared == nil
@@ -91,7 +103,7 @@ func (r *recordedSettings) join() (_ *settingsRead, isNew bool) {
 	return r.shared, isNew
 }
 
-func (r *recordedSettings) run(read *settingsRead) {
+func (r *Recorded) run(read *settingsRead) {
 	defer close(read.done)
 	ctx, cancel := context.WithTimeout(context.Background(), logout.DefaultAckTimeout)
 	defer cancel()

@@ -1,0 +1,43 @@
+package admin_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rescind/httpapi/admin"
+	"rescind/httpapi/internal/apitest"
+	"rescind/internal/hooks"
+)
+
+func TestALookUpCoversTheApplicationsOtherNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := apitest.NewSuspensionRig(t)
+		var names hooks.Names
+		hooks.Of(r.Config.Verifier).Recorded.Store(&hooks.Recorded{NamesOf: func(string) hooks.Names { return names }})
+		lookUp := func(user string) admin.SubjectExplanation {
+			return apitest.Decode[admin.SubjectExplanation](t, r.Post("/v1/explain", `{"sub":"`+user+`"}`).Body)
+		}
+
+		apitest.WantStatus(t, r.Post(apitest.SuspendAlice, `{"iss":"shop"}`), http.StatusCreated)
+		apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"sub","id":"bob"}`), http.StatusCreated)
+		time.Sleep(time.Minute)
+		later := time.Now()
+		apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"sub","id":"bob","iss":"shop"}`), http.StatusCreated)
+
+		names = hooks.Names{Neighbours: []hooks.Neighbour{{Name: "shop"}}}
+		if got := lookUp("alice"); got.Suspended || !strings.Contains(strings.Join(got.Warnings, " "), `"shop"`) {
+			t.Errorf("beside a neighbour, the answer is %+v", got)
+		}
+
+		names.AlsoUnder = []string{"shop"}
+		if got := lookUp("alice"); !got.Suspended || got.Warnings != nil {
+			t.Errorf("the answer about a suspended user is %+v", got)
+		}
+		if got := lookUp("bob"); got.IssuedBefore.Before(later) {
+			t.Errorf("the answer lacks the later logout: %+v", got)
+		}
+	})
+}

@@ -1,0 +1,34 @@
+package hooks
+
+// Recorded is what a node knows of the other programs on its list: a member from rescind_settings, and a follower from
+// its parent. Both functions are safe for concurrent use.
+type Recorded struct {
+	// NamesOf returns the names that matter to an administrator's request about issuer. It may read the database.
+	NamesOf func(issuer string) Names
+
+	// Harmless returns the issuer names whose records are no sign of a lost name, although no entry has them. It does no
+	// I/O.
+	Harmless func() []string
+}
+
+// Names are the issuer names, besides its own, that matter to a request. The zero value means that there are none.
+type Names struct {
+	AlsoUnder []string // The request is stored under these names too.
+	LiftUnder []string // A reinstatement also lifts a suspension under these names, if there is one.
+
+	Neighbours []Neighbour
+
+	Doubts []string // These warnings say why the request may miss the application.
+}
+
+// Neighbour is another issuer name, which may or may not stand for the same users.
+type Neighbour struct {
+	Name string
+
+	// MayHoldCopy means that one call may have suspended a user under both names.
+	MayHoldCopy bool
+
+	// IsRival means that programs with this name have checked tokens, may have the same secret, and may miss a suspension
+	// under the request's name.
+	IsRival bool
+}

@@ -1,0 +1,50 @@
+package issuertext
+
+import (
+	"fmt"
+
+	"rescind/internal/hooks"
+	"rescind/internal/recordfmt"
+)
+
+// doubt is the warning of an admin API that cannot tell which application its administrator means.
+var doubt = fmt.Sprintf("This program has no issuer name, and cannot tell which application you mean, so it has used "+
+	"only the default name %q. Set guard.Config.Issuer.Issuer to the application's value.", recordfmt.GuardIssuer)
+
+// Unread returns the names of an administrator's request at a node that could not read rescind_settings.
+func Unread() hooks.Names {
+	return hooks.Names{Doubts: []string{"This node could not read rescind_settings, and so cannot tell whether the " +
+		"application has a second issuer name. Repeat the request."}}
+}
+
+// FileForAdmin decides how the admin API of a guard files a request that names the guard's issuer. Unlike a method, that
+// API takes a shared secret for shared users only while nothing shows that the default name has tokens of its own.
+//
+//	the guard                                  also files under
+//	has a name                                 nothing
+//	has no name, and has seen a token          the named application that accepts that token
+//	has seen none, and "app" has a proven row  nothing
+//	has seen none otherwise                    the same names as a script
+//
+// Where a method would return an error, the request is stored under the default name alone, and gets a warning.
+func FileForAdmin(l Logout, table Table) hooks.Names {
+	names := table.NamesOf(l.Own.Issuer)
+	if !IsUnnamed(l.Own) || (!l.HasSeenToken && table.has(isProvenDefault)) {
+		return names
+	}
+
+	if l.HasSeenToken {
+		l.Proof = VerifiedToken
+	}
+	filing, err := File(l, table)
+	if err != nil {
+		names.Doubts = []string{doubt}
+	}
+	names.AlsoUnder = filing.AlsoUnder
+	names.LiftUnder = filing.LiftUnder
+	return names
+}
+
+func isProvenDefault(row recorded) bool {
+	return row.Issuer == recordfmt.GuardIssuer && row.isProven() && row.secret != otherSecret
+}

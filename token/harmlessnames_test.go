@@ -1,0 +1,50 @@
+package token_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rescind"
+	"rescind/internal/hooks"
+	"rescind/rescindtest"
+	"rescind/token"
+)
+
+func TestCopiesUnderAHarmlessNameAreNoProblem(t *testing.T) {
+	for name, c := range map[string]struct {
+		storedUnder string
+		harmless    []string
+		isRenamed   bool // The verifier itself has had the name.
+		problems    int
+	}{
+		"the default name":  {storedUnder: "app", problems: 1},
+		"a script's copies": {storedUnder: "app", harmless: []string{"app"}},
+		"another name":      {storedUnder: "blog", harmless: []string{"app"}, problems: 1},
+		"a harmless name":   {storedUnder: "blog", harmless: []string{"blog"}},
+		"a lost name":       {storedUnder: "app", harmless: []string{"app"}, isRenamed: true, problems: 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			node := rescindtest.NewNode(time.Now)
+			ban := rescind.Suspension{Issuer: c.storedUnder, Subject: "ada"}
+			if _, err := node.Suspend(t.Context(), ban, rescind.AckLocal); err != nil {
+				t.Fatal(err)
+			}
+
+			shop := token.TrustedIssuer{Issuer: "shop"}
+			first := shop
+			if c.isRenamed {
+				first.Issuer = c.storedUnder
+			}
+			s := startService(t, node, first)
+			hooks.Of(s.Verifier).Recorded.Store(&hooks.Recorded{Harmless: func() []string { return c.harmless }})
+			if err := s.SetIssuers(withSecret(shop)); err != nil {
+				t.Fatal(err)
+			}
+
+			if problems := s.NamingProblems(); len(problems) != c.problems {
+				t.Errorf("%s: the problems are %v", name, problems)
+			}
+		})
+	}
+}
