@@ -76,7 +76,7 @@ func testMatrix(t *testing.T, template template, name string) {
 	}
 }
 
-// wantWarnings checks what no golden file may excuse: an admin API or a command that reports a false success in silence.
+// wantWarnings fails if an admin API or a command reports a false success in silence. No golden file excuses that.
 func wantWarnings(t *testing.T, rows []row) {
 	for _, c := range slices.Concat(rows...) {
 		isFalse := c.outcome == tokenPasses || c.outcome == staysBanned || c.outcome == wrongLookUp

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-const legend = `# In each grid, a row says who bans a user. Its first cell is the result of that ban. Each further cell has a ban of
-# its own, and says who then lifts it, shortens it, or looks the user up. A separate application bans the same ID at
-# once, and lifts that ban.
+const legend = `# In each grid, a row says who bans a user. Its first cell is the result of that ban.
+# Each further cell says who then lifts such a ban, shortens it, or looks the user up.
+# Before the other application lifts, it bans the same ID too.
 #
 #   Ag, Aa  the API's guard, and its admin API     C       the command with --database
 #   Sg, Sa  the second program's                   CA, CS  the same, with --iss and the API's or the second's name

@@ -17,8 +17,9 @@ func Unread() hooks.Names {
 		"application has a second issuer name. Repeat the request."}}
 }
 
-// FileForAdmin decides how the admin API of a guard files a request that names the guard's issuer. Unlike a method, that
-// API takes a shared secret for shared users only while nothing shows that the default name has tokens of its own.
+// FileForAdmin decides how the admin API of a guard files a request that names the guard's issuer. A method assumes
+// that applications with the same secret have the same users. The admin API assumes that only until a token has shown
+// whose users the default name stands for.
 //
 //	the guard                                  also files under
 //	has a name                                 nothing

@@ -78,8 +78,8 @@ func (t Table) HarmlessTo(own token.TrustedIssuer) []string {
 	return []string{recordfmt.GuardIssuer}
 }
 
-// BelongsToOther reports whether a token with this iss is that of a named application. The row of a guard without a name
-// that has seen such a token would pose as a second application.
+// BelongsToOther reports whether a token with this iss is that of a named application. The row of a guard without a
+// name that has seen such a token would pose as a second application.
 func (t Table) BelongsToOther(iss string) bool {
 	return t.has(func(row recorded) bool {
 		return row.isNamed() && row.isProven() && row.lists(iss) && row.secret != otherSecret

@@ -41,7 +41,8 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 	req.Origin.Suspended = req.Action == Suspend && req.Until.IsZero()
 
 	copies := s.copiedKeys(req)
-	others := slices.DeleteFunc(s.otherSuspensions(asked), func(key rescind.Key) bool { return slices.Contains(copies, key) })
+	isCopy := func(key rescind.Key) bool { return slices.Contains(copies, key) }
+	others := slices.DeleteFunc(s.otherSuspensions(asked), isCopy)
 	if len(copies) > 0 && req.Until.IsZero() { // The copies get one end, however long the node takes to store them.
 		req.Until = time.Now().Add(rescind.MaxSuspension).Truncate(time.Millisecond)
 	}
