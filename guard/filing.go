@@ -95,9 +95,10 @@ func (g *Guard) namesForAdmin(issuer string) hooks.Names {
 func (g *Guard) readSettings(hasSeenToken bool) (issuertext.Table, error) {
 	table, err := g.recorded.Read(hasSeenToken)
 	if rivals := table.RivalsOf(g.issuer.Issuer); len(rivals) > 0 {
-		g.mismatches.warn(fmt.Sprintf("the issuer names %q and %q may share a secret, and a ban under one may miss the "+
-			"other. If they are one application, set the same guard.Config.Issuer.Issuer in all of its programs, and delete "+
-			"the row of the unused name in rescind_settings. Otherwise give each a name", g.issuer.Issuer, rivals[0]))
+		g.mismatches.warn(fmt.Sprintf("the issuer names %q and %q may share a secret, and a ban under one may not apply "+
+			"under the other. If they are one application, set the same guard.Config.Issuer.Issuer in all of its "+
+			"programs, and delete the row of the unused name in rescind_settings. Otherwise give each a name",
+			g.issuer.Issuer, rivals[0]))
 	}
 	return table, err
 }

@@ -77,7 +77,7 @@ func (g *Guard) recordAfterFirstToken(ctx context.Context, recorder settingsReco
 	}
 }
 
-// isGuest reports whether the guard's first token was that of a named application, for which the program only works. A
+// isGuest reports whether the guard's first token was that of a named application, which this program merely assists. A
 // program with Protect is no guest, because it may be the API.
 func (g *Guard) isGuest() bool {
 	select {

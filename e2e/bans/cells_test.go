@@ -83,7 +83,7 @@ func (s *site) play() []row {
 		}
 	})
 	s.awaitLog(s.apiProgram, s.secondProgram)
-	lastEnd := time.Now().Add(shortBan)
+	lastEnd := time.Now().Add(s.shortBan())
 	fixtures.Eventually(s, "the shortened bans have ended", func() bool { return time.Now().After(lastEnd) })
 
 	for _, r := range rows {

@@ -27,8 +27,13 @@ const (
 	lookUp  action = "look up"
 )
 
-// shortBan is how long a shortened ban lasts.
-const shortBan = 3 * time.Second
+// shortBan returns how long a shortened ban lasts. In real time, it must outlast a request on a busy machine.
+func (s *site) shortBan() time.Duration {
+	if s.fleet == inProcess {
+		return 3 * time.Second
+	}
+	return 20 * time.Second
+}
 
 // entrance is a way to ban a user.
 type entrance struct {
@@ -70,11 +75,12 @@ func (s *site) entrances() (all []entrance) {
 	if s.fleet != served {
 		all = append(all, methodsOf(api, "API's guard", "Ag"))
 	}
-	all = append(all, adminOf(api, "API's admin", "Aa"))
+	all = append(all, s.adminOf(api, "API's admin", "Aa"))
 
 	if s.second != absent {
 		second := func() *program { return s.secondProgram }
-		for _, e := range []entrance{methodsOf(second, "second's guard", "Sg"), adminOf(second, "second's admin", "Sa")} {
+		methods := methodsOf(second, "second's guard", "Sg")
+		for _, e := range []entrance{methods, s.adminOf(second, "second's admin", "Sa")} {
 			e.isSeparate = s.second.isSeparate
 			all = append(all, e)
 		}
@@ -115,22 +121,23 @@ func methodsOf(p func() *program, label, column string) entrance {
 }
 
 // requestFor returns the request of the admin API for an action.
-func requestFor(a action, user string) (path, body string) {
+func (s *site) requestFor(a action, user string) (path, body string) {
+	const patiently = "?timeout=1m"
 	switch a {
 	case lift:
-		return "/v1/subjects/" + user + "/reinstate", "{}"
+		return "/v1/subjects/" + user + "/reinstate" + patiently, "{}"
 	case shorten:
-		until := time.Now().Add(shortBan).Format(time.RFC3339Nano)
-		return "/v1/subjects/" + user + "/suspend", fmt.Sprintf(`{"until": %q}`, until)
+		until := time.Now().Add(s.shortBan()).Format(time.RFC3339Nano)
+		return "/v1/subjects/" + user + "/suspend" + patiently, fmt.Sprintf(`{"until": %q}`, until)
 	case lookUp:
 		return "/v1/explain", fmt.Sprintf(`{"sub": %q}`, user)
 	}
-	return "/v1/subjects/" + user + "/suspend", "{}"
+	return "/v1/subjects/" + user + "/suspend" + patiently, "{}"
 }
 
-func adminOf(p func() *program, label, column string) entrance {
+func (s *site) adminOf(p func() *program, label, column string) entrance {
 	try := func(a action, user string) reply {
-		path, body := requestFor(a, user)
+		path, body := s.requestFor(a, user)
 		return replyOf(send(p().admin, "POST "+path, adminToken, body))
 	}
 	return entrance{label: label, column: column, isOld: func() bool { return p().isOld }, try: try}
@@ -149,7 +156,7 @@ func (s *site) commandWith(iss, column string) entrance {
 		args := map[action][]string{
 			ban:     {"suspend", user},
 			lift:    {"reinstate", user},
-			shorten: {"suspend", user, "--until", shortBan.String()},
+			shorten: {"suspend", user, "--until", s.shortBan().String()},
 			lookUp:  {"check", "--subject", user},
 		}[a]
 		r := s.command(append(args, flags...)...)
@@ -170,7 +177,7 @@ func (s *site) visit(iss string, a action, user string) reply {
 	}
 	defer list.Close()
 
-	path, body := requestFor(a, user)
+	path, body := s.requestFor(a, user)
 	status, answer, err := list.Post(s.Context(), path, strings.NewReader(body))
 	if err != nil {
 		return reply{text: err.Error()}
@@ -179,7 +186,7 @@ func (s *site) visit(iss string, a action, user string) reply {
 }
 
 func (s *site) command(args ...string) reply {
-	args = append(args, "--database", s.db.URL())
+	args = append(args, "--database", s.db.URL(), "--timeout=1m")
 	if s.hasOldCommands {
 		output, err := exec.Command(filepath.Join(*previous, "rescind"), args...).CombinedOutput()
 		return reply{isSuccess: err == nil, text: string(output)}

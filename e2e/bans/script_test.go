@@ -20,7 +20,7 @@ func TestAScriptsBanIsLiftedAtEveryFollower(t *testing.T) {
 	namedFollower := s.launchFollower(named.settings)
 	script := openGuard(t, db, onlySecret.settings)
 
-	atAPI := adminOf(func() *program { return s.apiProgram }, "API's admin", "")
+	atAPI := s.adminOf(func() *program { return s.apiProgram }, "API's admin", "")
 	atFollower := methodsOf(func() *program { return namedFollower }, "follower's guard", "")
 	for i, e := range []entrance{atAPI, atFollower, s.commandWith("", "")} {
 		user := fmt.Sprint("user", i)

@@ -72,7 +72,7 @@ func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Request, e
 	}
 	want := logout.Request{Protocol: logout.Administrator, Reason: req.Reason.Value}
 	if req.Token.Set {
-		want.Revocation, want.Before, err = e.byToken(&req)
+		err = e.byToken(&req, &want)
 	} else {
 		want.Revocation, err = byName(only, &req)
 		want.Revocation = e.Verifier.Resolve(want.Revocation)
@@ -116,22 +116,25 @@ func (e *Endpoints) maxLifetime() time.Duration {
 	return e.MaxLifetime
 }
 
-// byToken returns the revocation of the token in req, and the revocations to store before it.
-func (e *Endpoints) byToken(req *revocationRequest) (rev rescind.Revocation, before []rescind.Revocation, err error) {
+// byToken completes want with the revocation of the token in req, and with the revocations to store before it.
+func (e *Endpoints) byToken(req *revocationRequest, want *logout.Request) error {
 	if req.Scope.Set || req.Iss.Set || req.ID.Set || req.IssuedBefore.Set || req.ExpiresAt.Set || req.Withdraw {
-		return rev, nil, &rescind.InvalidError{
+		return &rescind.InvalidError{
 			Field: "token", Problem: "cannot be combined with scope, iss, id, issued_before, expires_at or withdraw; " +
 				"the token determines them",
 		}
 	}
 	verified, err := e.verifyNamed(req.Token.Value)
-	if err == nil {
-		rev, err = revocationOfToken(verified)
-	}
 	if err != nil {
-		return rev, nil, err
+		return err
 	}
-	return rev, verified.Companions(rev), nil
+	if want.Revocation, err = revocationOfToken(verified); err != nil {
+		return err
+	}
+
+	want.Before = verified.Companions(want.Revocation)
+	logout.FileByToken(e.Logout, want, verified)
+	return nil
 }
 
 // verifyNamed verifies a token that an administrator names. Its signature is checked, because an

@@ -6,8 +6,7 @@ type Recorded struct {
 	// NamesOf returns the names that matter to an administrator's request about issuer. It may read the database.
 	NamesOf func(issuer string) Names
 
-	// Harmless returns the issuer names whose records are no sign of a lost name, although no entry has them. It does no
-	// I/O.
+	// Harmless returns issuer names that the node's settings lack, and whose records need no warning. It does no I/O.
 	Harmless func() []string
 }
 

@@ -7,9 +7,9 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// doubt is the warning of an admin API that cannot tell which application its administrator means.
-var doubt = fmt.Sprintf("This program has no issuer name, and cannot tell which application you mean, so it has used "+
-	"only the default name %q. Set guard.Config.Issuer.Issuer to the application's value.", recordfmt.GuardIssuer)
+// doubt is the warning of an admin API in a case in which a method returns an error.
+var doubt = fmt.Sprintf("This program has no issuer name, and has used only the default name %q, which your "+
+	"application may not look up. Set guard.Config.Issuer.Issuer to the application's value.", recordfmt.GuardIssuer)
 
 // Unread returns the names of an administrator's request at a node that could not read rescind_settings.
 func Unread() hooks.Names {
@@ -30,16 +30,24 @@ func Unread() hooks.Names {
 // Where a method would return an error, the request is stored under the default name alone, and gets a warning.
 func FileForAdmin(l Logout, table Table) hooks.Names {
 	names := table.NamesOf(l.Own.Issuer)
-	if !IsUnnamed(l.Own) || (!l.HasSeenToken && table.has(isProvenDefault)) {
+	if !IsUnnamed(l.Own) {
 		return names
 	}
-
 	if l.HasSeenToken {
 		l.Proof = VerifiedToken
 	}
+	if crossed := l.crossedRows(table, l.acceptedRows(table)); len(crossed) > 0 {
+		names.Doubts = append(names.Doubts, fmt.Sprintf("The request also applies to the applications %q, which have "+
+			"another secret and look users up under the default name. Set guard.Config.Issuer.Issuer to your "+
+			"application's value.", crossed.names()))
+	}
+	if !l.HasSeenToken && table.has(isProvenDefault) {
+		return names
+	}
+
 	filing, err := File(l, table)
 	if err != nil {
-		names.Doubts = []string{doubt}
+		names.Doubts = append(names.Doubts, doubt)
 	}
 	names.AlsoUnder = filing.AlsoUnder
 	names.LiftUnder = filing.LiftUnder

@@ -70,7 +70,7 @@ func (l Logout) targetsOfNamed(table Table) (Table, error) {
 	switch {
 	case l.HasSeenToken, table.has(l.isConfirmedBy): // The name is right.
 		return nil, nil
-	case isOnlyUnnamedWithSameSecret(others): // The guard may have the iss of an API without a name.
+	case isOnlyUnnamedWithSameSecret(others): // The guard's name may be the iss of an unnamed API's tokens.
 		return others, nil
 	case l.isUnrivalled(table): // The application is new.
 		return nil, nil

@@ -79,7 +79,7 @@ func (t Table) HarmlessTo(own token.TrustedIssuer) []string {
 }
 
 // BelongsToOther reports whether a token with this iss is that of a named application. The row of a guard without a
-// name that has seen such a token would pose as a second application.
+// name that has seen such a token would be mistaken for a second application.
 func (t Table) BelongsToOther(iss string) bool {
 	return t.has(func(row recorded) bool {
 		return row.isNamed() && row.isProven() && row.lists(iss) && row.secret != otherSecret

@@ -71,6 +71,7 @@ func TestFileForAdmin(t *testing.T) {
 		"an unnamed stranger's row": {script, "foreign-app shop", "shop"},
 		"two applications":          {script, "blog shop", warns},
 		"the API's token":           {after("shop"), "app blog shop", "shop"},
+		"another one has the alias": {after("shop"), "former-app shop", "shop" + warns},
 		"its own token":             {after("office"), "app shop", ""},
 	} {
 		names := FileForAdmin(c.logout, tableWith(c.rows))

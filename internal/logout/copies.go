@@ -5,7 +5,7 @@ package logout
 
 import (
 	"context"
-	"fmt"
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -13,6 +13,7 @@ import (
 	"rescind/internal/hooks"
 	"rescind/internal/nodeapi"
 	"rescind/internal/recordfmt"
+	"rescind/token"
 )
 
 // copiesEndWithin is how far apart the ends of two copies can lie. Release 0.11 dates each copy by itself, within one
@@ -23,6 +24,29 @@ const copiesEndWithin = DefaultAckTimeout
 // are stored first, so the confirmation of req covers them. Without this call, an administrator's request gets its
 // names from NamesOf.
 func FileUnder(req *Request, names hooks.Names) { req.names = &names }
+
+// FileByToken is FileUnder for an administrator's revocation of a token. That token chooses the application.
+func FileByToken(s *Service, req *Request, t *token.Verified) {
+	if s.verifier == nil || hooks.Of(s.verifier).Readers == nil || req.Issuer != recordfmt.GuardIssuer {
+		return
+	}
+
+	var iss string
+	_ = json.Unmarshal(t.Claim("iss"), &iss) // A claim that is missing or is no string gives "".
+	const isVouched = false
+	readers, err := hooks.Of(s.verifier).Readers(iss, isVouched)
+
+	var names hooks.Names
+	if err != nil {
+		names.Doubts = []string{"The token may still pass, because " + err.Error() + "."}
+	}
+	for _, reader := range readers {
+		if reader.Issuer != req.Issuer {
+			names.AlsoUnder = append(names.AlsoUnder, reader.Issuer)
+		}
+	}
+	FileUnder(req, names)
+}
 
 // NamesOf returns the other names that matter to an administrator's request about issuer. It may read the database.
 func NamesOf(s *Service, issuer string) hooks.Names {
@@ -64,7 +88,7 @@ func (s *Service) endOf(issuer, user string) time.Time {
 	return time.Time{}
 }
 
-// outlasts reports whether the end a lies later than that of a copy of b could.
+// outlasts reports whether a is more than copiesEndWithin after b.
 func outlasts(a, b time.Time) bool { return a.After(b.Add(copiesEndWithin)) }
 
 // copiedKeys returns the keys besides req.Key under which req is stored.
@@ -117,35 +141,4 @@ func (s *Service) suspendCopies(ctx context.Context, node nodeapi.Suspender, req
 		}
 	}
 	return nil
-}
-
-// warningsOfNeighbours is WarningsOf for a suspension or a reinstatement that has just been stored.
-func (s *Service) warningsOfNeighbours(req Request) []string {
-	if req.Protocol != Administrator && req.Action == Suspend { // A guard logs its own advice on rivals, and only once.
-		return nil
-	}
-	if req.names == nil {
-		FileUnder(&req, NamesOf(s, req.Issuer))
-	}
-	return WarningsOf(s, *req.names, req.ID, s.endOf(req.Issuer, req.ID))
-}
-
-// WarningsOf returns the doubts of names, and a warning for each neighbour under which a user's suspension ends at
-// another time than end. The zero time means that the user is not suspended.
-func WarningsOf(s *Service, names hooks.Names, user string, end time.Time) []string {
-	const advice = " If that is the same application, repeat the request under that name, for example with --database " +
-		"and --iss. Then give all of its programs the same guard.Config.Issuer.Issuer, and delete the row of the unused " +
-		"name in rescind_settings."
-
-	warnings := slices.Clone(names.Doubts)
-	for _, neighbour := range names.Neighbours {
-		switch theirs := s.endOf(neighbour.Name, user); {
-		case outlasts(theirs, end):
-			warnings = append(warnings, fmt.Sprintf("The user stays suspended under the issuer %q.", neighbour.Name)+advice)
-		case neighbour.IsRival && outlasts(end, theirs):
-			warnings = append(warnings, fmt.Sprintf("This suspension does not apply under the issuer %q, whose programs "+
-				"may accept the same tokens.", neighbour.Name)+advice)
-		}
-	}
-	return warnings
 }

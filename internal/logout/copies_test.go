@@ -2,12 +2,15 @@ package logout
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
 	"rescind/internal/hooks"
@@ -167,7 +170,8 @@ func TestADecisionActsOnTheCopiesOfABan(t *testing.T) {
 
 				warnings := r.ask(about("shop", Reinstate))
 				isLifted := r.endOf("app", "ada").IsZero()
-				if isLifted != c.isCopy || strings.Contains(warnings, `stays suspended under the issuer "app"`) == isLifted {
+				warns := strings.Contains(warnings, `stays suspended under the issuer "app"`)
+				if isLifted != c.isCopy || warns == isLifted {
 					r.Errorf("%s: the other ban is lifted: %v; the warnings are %q", name, isLifted, warnings)
 				}
 			})
@@ -189,7 +193,9 @@ func TestOnlyAnAdministratorIsWarnedOfARival(t *testing.T) {
 	for _, isRival := range []bool{true, false} {
 		withNames(t, neighbour("app", true, isRival), func(r *namesRig) {
 			req := about("shop", Suspend)
-			if warnings := r.ask(req); strings.Contains(warnings, `does not apply under the issuer "app"`) != isRival {
+			warnings := r.ask(req)
+			namesRival := strings.Contains(warnings, `does not apply under the issuer "app"`)
+			if namesRival != isRival || strings.Contains(warnings, "--iss") { // The default name may have no row.
 				r.Errorf("the warnings are %q", warnings)
 			}
 			req.Protocol = Session
@@ -246,6 +252,35 @@ func TestOtherRevocationsReadNoNames(t *testing.T) {
 		r.ask(about("shop", Revoke))
 		if r.reads != 0 {
 			r.Errorf("the service has read the names %d times", r.reads)
+		}
+	})
+}
+
+func TestARevokedTokenChoosesItsApplication(t *testing.T) {
+	withNames(t, hooks.Names{AlsoUnder: []string{"blog"}}, func(r *namesRig) {
+		secret := []byte("the secret of an API without a name")
+		unnamed := token.TrustedIssuer{Issuer: "app", AllowAnyIss: true, Algorithms: []string{"HS256"}, HS256Secret: secret}
+		claims := jwt.MapClaims{"iss": "shop", "jti": "1", "exp": time.Now().Add(time.Minute).Unix()}
+		raw, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
+		if err := r.verifier.SetIssuers([]token.TrustedIssuer{unnamed}); err != nil {
+			r.Fatal(err)
+		}
+		verified, err := r.verifier.Verify(raw)
+		if err != nil {
+			r.Fatal(err)
+		}
+		hooks.Of(r.verifier).Readers = func(iss string, _ bool) ([]token.TrustedIssuer, error) {
+			return []token.TrustedIssuer{{Issuer: "app"}, {Issuer: iss}}, errors.New("a doubt")
+		}
+
+		req := Request{Revocation: verified.This(), Protocol: Administrator}
+		FileByToken(r.Service, &req, verified)
+		warnings := r.ask(req)
+		if !strings.Contains(warnings, "a doubt") || !slices.Equal(req.names.AlsoUnder, []string{"shop"}) {
+			r.Errorf("the other names are %q, and the warnings %q", req.names.AlsoUnder, warnings)
+		}
+		if verdict := r.list.Check(rescind.Token{Issuer: "shop", ID: "1"}); verdict != rescind.Revoked {
+			r.Errorf("at its application, the token is %v", verdict)
 		}
 	})
 }
