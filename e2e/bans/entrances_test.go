@@ -154,9 +154,9 @@ func (s *site) commandWith(iss, column string) entrance {
 			return s.visit(iss, a, user)
 		}
 		args := map[action][]string{
-			ban:     {"suspend", user},
-			lift:    {"reinstate", user},
-			shorten: {"suspend", user, "--until", s.shortBan().String()},
+			ban:     {"suspend", user, "--timeout=1m"},
+			lift:    {"reinstate", user, "--timeout=1m"},
+			shorten: {"suspend", user, "--timeout=1m", "--until", s.shortBan().String()},
 			lookUp:  {"check", "--subject", user},
 		}[a]
 		r := s.command(append(args, flags...)...)
@@ -186,7 +186,7 @@ func (s *site) visit(iss string, a action, user string) reply {
 }
 
 func (s *site) command(args ...string) reply {
-	args = append(args, "--database", s.db.URL(), "--timeout=1m")
+	args = append(args, "--database", s.db.URL())
 	if s.hasOldCommands {
 		output, err := exec.Command(filepath.Join(*previous, "rescind"), args...).CombinedOutput()
 		return reply{isSuccess: err == nil, text: string(output)}
