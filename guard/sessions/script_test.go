@@ -13,6 +13,7 @@ import (
 	"rescind/internal/issuertext"
 	"rescind/internal/sessionstore"
 	"rescind/rescindtest"
+	"rescind/token"
 )
 
 // fileBy makes the replica file its logouts as if the recorded settings had this result.
@@ -24,6 +25,19 @@ func (a app) fileBy(filing issuertext.Filing, err error) {
 var filingsOfShop = []issuertext.Filing{
 	{AlsoUnder: []string{"shop"}},
 	{AlsoUnder: []string{"store"}, LiftUnder: []string{"shop"}},
+}
+
+func TestAScriptsForceRefreshReachesTheNamedAPI(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		shop := newApp(t, sessions.Config{}, named("shop"))
+		tokens := shop.login("ada")
+
+		script := appOn(t, shop.node, sessions.Config{})
+		script.fileBy(issuertext.Filing{AlsoUnder: []string{"shop"}}, nil)
+		wantNil(t, script.ForceRefresh(t.Context(), "ada"))
+		wantIs(t, shop.check(tokens), token.ErrExpired)
+		wantNil(t, shop.check(shop.refresh(tokens)))
+	})
 }
 
 func TestForceRefreshStoresNothingThatWouldReachASecondApplication(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/fleet"
+	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/sqlmodel"
 )
 
@@ -223,6 +225,25 @@ func TestALargeFleetReportsAClosedPortInAFewLines(t *testing.T) {
 		if text := log.take(); strings.Count(text, "\n") > 20 {
 			t.Errorf("the log is long:\n%s", text)
 		}
+	})
+}
+
+// A large fleet lists a replica for a while after its registration has ended.
+func TestAMissingReplicaIsNotUnresponsive(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		r := newDatabaseRig(t, 0)
+		backend := r.add(withGossip).backend.(*databaseBackend)
+		r.registerMany(fleet.LargeFrom)
+		cutOff(r.add(withGossip), true)
+		r.logOutFor(warnedWithin)
+		wantUnresponsive(t, r.nodes[0], 1)
+
+		r.stop(1)
+		r.revoke(0, "a", rescind.AckDefault) // A logout reads all registrations.
+		if !slices.ContainsFunc(backend.Peers(), sqllog.Peer.IsMissing) {
+			t.Fatal("the stopped replica is not listed as missing")
+		}
+		wantUnresponsive(t, r.nodes[0], 0)
 	})
 }
 

@@ -128,6 +128,25 @@ func TestReplicaThatStopsBeforeItFollowsStoresOrphans(t *testing.T) {
 	})
 }
 
+// Otherwise peers that go on writing would keep the replica from stopping.
+func TestStoppingReplicaTakesNoNewOrphans(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		orphans := records(0, 1)
+		n := w.startHolders(1, orphans)[0]
+		before := len(w.dump().Log)
+
+		const outage = handOverWithin / 2 // The replica is still stopping when the next record arrives.
+		w.change(func() { w.downUntil = time.Now().Add(outage) })
+		time.AfterFunc(outage/2, func() { n.receive(records(1, 1+maxRecords)) })
+		n.leave()
+
+		w.wantStored(orphans)
+		if rows := len(w.dump().Log) - before; rows != 1 {
+			t.Errorf("the replica has appended %d rows for its one orphan", rows)
+		}
+	})
+}
+
 func TestStoppingReplicaWritesLostRowsBack(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		n := w.start()
