@@ -104,3 +104,18 @@ func TestRefusalClearsAPredatedCookie(t *testing.T) {
 		t.Errorf("got %d, and the browser keeps %q", status, left)
 	}
 }
+
+func TestAnOptionalRouteClearsDeadCookiesThatAreNotOneToken(t *testing.T) {
+	withNode(t, inCookieToo, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
+		expired := access(claims{"iat": in(-time.Hour), "exp": in(-time.Minute)})
+		for name, c := range map[string]struct{ cookies, left string }{
+			"a lost chunk":        {"jwt.1=" + expired[50:], ""},
+			"two dead tokens":     {"jwt=undefined; Path=/\njwt=" + expired, ""},
+			"one of them is live": {"jwt=undefined; Path=/\njwt=" + access(claims{}), "jwt jwt"},
+		} {
+			if status, left := visit(g, c.cookies, token.Optional()); status != 400 || left != c.left {
+				t.Errorf("%s: got %d, and the browser keeps %q", name, status, left)
+			}
+		}
+	})
+}

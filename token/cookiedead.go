@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// clearDeadCookies adds to h, the headers of a 401 to r, the deletion of each cookie whose token can never pass again.
-// places has the type Places. A page cannot delete an HttpOnly cookie, so an optional route that also serves the login
-// would otherwise refuse that browser for ever.
+// clearDeadCookies adds to h, the headers of a refusal of r, the deletion of each cookie whose token can never pass
+// again. A page cannot delete an HttpOnly cookie, so an optional route that also serves the login would otherwise
+// refuse that browser for ever.
 //
 // A cookie blocks a login if the route is optional and the cookie is the first place with a token.
 func (v *Verifier) clearDeadCookies(h http.Header, r *http.Request, places Places, optional bool) {

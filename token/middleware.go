@@ -125,7 +125,7 @@ type middleware struct {
 
 // Middleware passes a request to the handler only if it has a token that v accepts. The handler gets the token from
 // [FromContext]. Other requests are answered by [WriteError]: 401 if the token is missing or invalid, 403 if it
-// lacks a required scope, and 503 while this node cannot decide. A 401 also deletes each cookie whose token can
+// lacks a required scope, and 503 while this node cannot decide. A 400 or 401 deletes each cookie whose token can
 // never pass again.
 //
 // A request can ask for a fresher check with [VersionHeader] and [MaxStalenessHeader]. A version delays the request
@@ -161,7 +161,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 	}
 	verified, err := m.verifier.Observe(r.Context(), func() (*Verified, error) { return m.admit(r) })
 	if err != nil {
-		if Status(err) == http.StatusUnauthorized {
+		if Status(err) == http.StatusUnauthorized || errors.Is(err, ErrRequest) {
 			m.verifier.clearDeadCookies(w.Header(), r, m.places, m.optional)
 		}
 		if m.mapError != nil {

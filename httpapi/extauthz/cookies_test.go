@@ -16,6 +16,10 @@ func TestChecksClearADeadCookie(t *testing.T) {
 	for cookie, cleared := range map[string]bool{
 		"jwt=" + ended: true, "jwt.0=" + ended[:50] + "; jwt.1=" + ended[50:]: true, "jwt=undefined": true,
 		"jwt=" + apitest.RefreshToken(t): false,
+
+		"jwt.1=" + ended[50:]:                          true,
+		"jwt=undefined; jwt=" + ended:                  true,
+		"jwt=undefined; jwt=" + apitest.AccessToken(t): false,
 	} {
 		req := httptest.NewRequest("GET", "/v1/check?optional=true", nil)
 		req.Header.Set("Cookie", cookie)

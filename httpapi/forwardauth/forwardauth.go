@@ -181,11 +181,7 @@ func (a *Authorizer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // parameter is not the token's fault, and does get 400.
 func (a *Authorizer) Deny(ctx context.Context, w http.ResponseWriter, err error) {
 	problem.SetChallenge(w.Header(), err, Realm, a.ResourceMetadata)
-	kind := problem.Of(err)
-	_, invalid := errors.AsType[*rescind.InvalidError](err)
-	if !invalid && kind.Status == http.StatusBadRequest {
-		kind = problem.Token
-	}
+	kind := kindOf(err)
 	if kind == problem.Unexpected {
 		a.Logger.LogAttrs(ctx, slog.LevelError, "request failed", slog.String("endpoint", Path), slog.Any("error", err))
 	}
@@ -195,6 +191,16 @@ func (a *Authorizer) Deny(ctx context.Context, w http.ResponseWriter, err error)
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set(problemHeader, kind.Type())
 	kind.WriteError(w, err)
+}
+
+// kindOf returns the kind of problem with which Deny answers err.
+func kindOf(err error) problem.Kind {
+	kind := problem.Of(err)
+	_, invalid := errors.AsType[*rescind.InvalidError](err)
+	if !invalid && kind.Status == http.StatusBadRequest {
+		return problem.Token
+	}
+	return kind
 }
 
 // Denial is the HTTP response to a request that may not pass.

@@ -87,7 +87,7 @@ func (d *deadCookies) Unwrap() error { return d.error }
 
 // withDeadCookies adds to a 401 the deletion of the original request's cookie, if its token can never pass again.
 func (a *Authorizer) withDeadCookies(err error, h http.Header, termsOf func() (Terms, error)) error {
-	if err == nil || a.TokenCookie == "" || h["Cookie"] == nil || token.Status(err) != http.StatusUnauthorized {
+	if err == nil || a.TokenCookie == "" || h["Cookie"] == nil || kindOf(err).Status != http.StatusUnauthorized {
 		return err
 	}
 	terms, _ := termsOf()
