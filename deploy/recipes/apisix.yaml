@@ -123,7 +123,7 @@ global_rules:
                 return 503, [[{"type":"urn:rescind:problem:cannot-know","title":"Token cannot be checked right now","status":503}]]
               end
               if answer.status ~= 200 then
-                for _, name in ipairs({ "Content-Type", "Cache-Control", "WWW-Authenticate", "DPoP-Nonce" }) do
+                for _, name in ipairs({ "Content-Type", "Cache-Control", "WWW-Authenticate", "DPoP-Nonce", "Set-Cookie" }) do
                   core.response.set_header(name, answer.headers[name])
                 end
                 return answer.status, answer.body

@@ -1,6 +1,6 @@
-# Envoy asks Rescind by gRPC (ext_authz), at grpc.addr. Prefer this recipe to envoy-http.yaml: each
-# route states its own requirements, DPoP works, and other filters get the claims as dynamic
-# metadata. This recipe has not run in Envoy; see docs/any-language/proxies.md.
+# Envoy (1.36 or later) asks Rescind by gRPC (ext_authz), at grpc.addr. Prefer this recipe to
+# envoy-http.yaml: each route states its own requirements, DPoP works, and other filters get the claims
+# as dynamic metadata. This recipe has not run in Envoy; see docs/any-language/proxies.md.
 static_resources:
   listeners:
     - name: api
@@ -11,6 +11,9 @@ static_resources:
               typed_config:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: api
+                # Envoy appends the client's address to X-Forwarded-For. Otherwise Rescind would take
+                # the client's own value for its audit log and rate limits.
+                use_remote_address: true
                 max_request_headers_kb: 120 # for a token of 32 KiB and its forwarded claims
                 # CGI treats X_Auth_Subject and X-Auth-Subject as the same header.
                 common_http_protocol_options: {headers_with_underscores_action: REJECT_REQUEST}
@@ -95,7 +98,12 @@ static_resources:
     - name: rescind-http # for logouts
       type: STRICT_DNS
       health_checks:
-        - {timeout: 1s, interval: 1s, unhealthy_threshold: 1, healthy_threshold: 1, http_health_check: {path: /readyz}}
+        - timeout: 1s
+          interval: 1s
+          unhealthy_threshold: 1
+          healthy_threshold: 1
+          # The default host is the cluster's name, which a node on loopback refuses.
+          http_health_check: {path: /readyz, host: localhost}
       load_assignment:
         cluster_name: rescind-http
         endpoints:

@@ -1,5 +1,5 @@
-# Envoy asks Rescind by HTTP (ext_authz), at http.addr. Envoy appends the original path to
-# path_prefix, and Rescind ignores everything after uri=. Envoy replaces any 5xx with
+# Envoy (1.36 or later) asks Rescind by HTTP (ext_authz), at http.addr. Envoy appends the original
+# path to path_prefix, and Rescind ignores everything after uri=. Envoy replaces any 5xx with
 # status_on_error. DPoP tokens are refused, so prefer envoy-grpc.yaml. This recipe has not run in
 # Envoy; see docs/any-language/proxies.md.
 static_resources:
@@ -12,6 +12,9 @@ static_resources:
               typed_config:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: api
+                # Envoy appends the client's address to X-Forwarded-For. Otherwise Rescind would take
+                # the client's own value for its audit log and rate limits.
+                use_remote_address: true
                 max_request_headers_kb: 120 # for a token of 32 KiB and its forwarded claims
                 # CGI treats X_Auth_Subject and X-Auth-Subject as the same header.
                 common_http_protocol_options: {headers_with_underscores_action: REJECT_REQUEST}
@@ -65,11 +68,17 @@ static_resources:
                         # Envoy retries if a node fails or cannot decide.
                         retry_policy: {retry_on: "5xx", num_retries: 1, retry_back_off: {base_interval: 0.025s}}
                         path_prefix: "/v1/check?require_aud=api&uri="
+                        authorization_request:
+                          # Rescind needs these to clear a dead cookie, and for checks.token-query.
+                          headers_to_add:
+                            - {key: x-forwarded-host, value: "%REQ(:AUTHORITY)%"}
+                            - {key: x-forwarded-uri, value: "%REQ(:PATH)%"}
+                        # Without allowed_client_headers, a refusal keeps all its headers, such as
+                        # Set-Cookie.
                         authorization_response:
                           # Rescind always sends all of these headers, so they replace any earlier
                           # value.
                           allowed_upstream_headers: {patterns: [{prefix: x-auth-, ignore_case: true}]}
-                          allowed_client_headers: {patterns: [{exact: www-authenticate, ignore_case: true}, {exact: retry-after, ignore_case: true}]}
                       # Only these headers reach Rescind, so a client cannot forge X-Forwarded-Uri
                       # or the other X-Forwarded headers. The list must have all of checks.token-headers.
                       allowed_headers: {patterns: [{exact: authorization, ignore_case: true}, {exact: cookie, ignore_case: true}, {exact: sec-fetch-site, ignore_case: true}, {exact: sec-fetch-mode, ignore_case: true}, {exact: rescind-version, ignore_case: true}, {exact: rescind-max-staleness, ignore_case: true}, {exact: x-forwarded-access-token, ignore_case: true}, {exact: cf-access-jwt-assertion, ignore_case: true}]}
@@ -87,7 +96,12 @@ static_resources:
           explicit_http_config: {http_protocol_options: {}}
           common_http_protocol_options: {max_response_headers_kb: 80} # for forwarded claims
       health_checks:
-        - {timeout: 1s, interval: 1s, unhealthy_threshold: 1, healthy_threshold: 1, http_health_check: {path: /readyz}}
+        - timeout: 1s
+          interval: 1s
+          unhealthy_threshold: 1
+          healthy_threshold: 1
+          # The default host is the cluster's name, which a node on loopback refuses.
+          http_health_check: {path: /readyz, host: localhost}
       load_assignment:
         cluster_name: rescind
         endpoints:

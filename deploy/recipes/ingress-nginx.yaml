@@ -28,13 +28,16 @@ data:
   # in forward-claims, here and below. Otherwise the backend gets the value that the client sent.
   global-auth-response-headers: X-Auth-Issuer,X-Auth-Subject,X-Auth-Session,X-Auth-Token-Id,X-Auth-Scope,X-Auth-Roles
   # Without this snippet, the client could set the X-Forwarded headers that Rescind compares with
-  # a DPoP proof, and a hung node would hold a request for 60 s.
+  # a DPoP proof, and a hung node would hold a request for 60 s. Its last two lines serve the
+  # configuration-snippet of the Ingress "api".
   global-auth-snippet: |
     proxy_connect_timeout 1s;
     proxy_read_timeout 1200ms;
     proxy_set_header X-Forwarded-Method $request_method;
     proxy_set_header X-Forwarded-Uri $request_uri;
     proxy_set_header X-Forwarded-Host $http_host;
+    proxy_hide_header WWW-Authenticate;
+    set $rescind_location $uri;
   # WebSocket is the only upgrade allowed. With h2c, a client would get a connection to the backend
   # on which no request is checked.
   location-snippet: |
@@ -59,6 +62,13 @@ metadata:
       proxy_set_header X-Forwarded-Method $request_method;
       proxy_set_header X-Forwarded-Uri $request_uri;
       proxy_set_header X-Forwarded-Host $http_host;
+      proxy_hide_header WWW-Authenticate;
+      set $rescind_location $uri;
+    # A node clears a dead cookie with several Set-Cookie headers, which auth-always-set-cookie would
+    # join into one. So nginx repeats a refused check, and sends the client that answer with the
+    # status 401. A page of another origin can read it if http.cors-origins lists that origin.
+    nginx.ingress.kubernetes.io/configuration-snippet: |
+      error_page 401 $rescind_location;
     # The controller answers OPTIONS requests from this origin itself, and checks all others.
     nginx.ingress.kubernetes.io/enable-cors: "true"
     nginx.ingress.kubernetes.io/cors-allow-origin: https://app.example

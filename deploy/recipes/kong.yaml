@@ -119,7 +119,7 @@ plugins:
           end
           if answer.status ~= 200 then
             local refusal = {}
-            for _, name in ipairs({ "Content-Type", "Cache-Control", "WWW-Authenticate", "DPoP-Nonce" }) do
+            for _, name in ipairs({ "Content-Type", "Cache-Control", "WWW-Authenticate", "DPoP-Nonce", "Set-Cookie" }) do
               refusal[name] = answer.headers[name]
             end
             return kong.response.exit(answer.status, answer.body, refusal)

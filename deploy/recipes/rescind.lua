@@ -67,7 +67,25 @@ core.register_action("rescind", { "http-req" }, function(txn, path)
     if origin ~= nil and answer.status ~= 200 then -- else the backend says who may read
         txn:set_var("txn.rescind_origin", origin[0] or origin[1])
     end
+    local cookies = {}
+    for _, value in pairs(answer.headers["set-cookie"] or {}) do
+        table.insert(cookies, value)
+    end
+    txn:set_var("txn.rescind_cookies", table.concat(cookies, "\n"))
     -- haproxy.cfg would write a line's end as %0A, and the body would not be JSON.
     txn:set_var("txn.rescind_problem", ((answer.body or ""):gsub("%s+$", "")))
     txn:set_var("txn.rescind_status", answer.status)
 end, 1)
+
+-- http-request lua.rescind_unauthorized: sends the client the node's 401. The node clears a dead
+-- cookie with any number of Set-Cookie headers, which "http-request return" cannot send.
+core.register_action("rescind_unauthorized", { "http-req" }, function(txn)
+    local reply = txn:reply { status = 401, body = txn:get_var("txn.rescind_problem") }
+    reply:add_header("content-type", "application/problem+json")
+    reply:add_header("cache-control", "no-store")
+    reply:add_header("www-authenticate", txn:get_var("txn.rescind_challenge"))
+    for cookie in txn:get_var("txn.rescind_cookies"):gmatch("[^\n]+") do
+        reply:add_header("set-cookie", cookie)
+    end
+    txn:done(reply)
+end)

@@ -2,13 +2,14 @@ package proxies_test
 
 import (
 	"cmp"
-	"context"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,8 +22,8 @@ import (
 // with envoy-grpc.yaml and envoy-http.yaml, and treat the answers as its documentation describes. They model neither
 // its health checks nor its timeouts.
 var envoys = []proxy{
-	{name: "Envoy, gRPC", standIn: func(t testing.TB, nodes [2]string) asks { return askGRPC(t, nodes) }},
-	{name: "Envoy, HTTP", standIn: func(_ testing.TB, nodes [2]string) asks { return askHTTP(nodes) }},
+	{name: "Envoy, gRPC", standIn: askGRPC},
+	{name: "Envoy, HTTP", standIn: askHTTP},
 }
 
 // asks answers whether a request passes, with the headers to set and to remove; otherwise it
@@ -80,8 +81,14 @@ func serveAsEnvoy(t testing.TB, backend string, ask asks) string {
 }
 
 // askGRPC asks the next node where one does not answer.
-func askGRPC(t testing.TB, nodes [2]string) asks {
+func askGRPC(t testing.TB, nodes [2]string, query string) asks {
 	t.Helper()
+	extensions := map[string]string{}
+	for pair := range strings.SplitSeq(query, "&") {
+		name, value, _ := strings.Cut(pair, "=")
+		extensions[name] = value
+	}
+
 	var clients []auth.AuthorizationClient
 	for _, addr := range nodes {
 		conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
@@ -100,7 +107,7 @@ func askGRPC(t testing.TB, nodes [2]string) asks {
 			Request: &auth.AttributeContext_Request{Http: &auth.AttributeContext_HttpRequest{
 				Method: r.Method, Path: r.RequestURI, Host: r.Host, Headers: headers,
 			}},
-			ContextExtensions: map[string]string{"require_aud": "api", "require_claim": "sub:alice"},
+			ContextExtensions: extensions,
 		}}
 		answer, err := clients[0].Check(r.Context(), request)
 		if err != nil {
@@ -112,7 +119,7 @@ func askGRPC(t testing.TB, nodes [2]string) asks {
 		set := http.Header{}
 		if denied := answer.GetDeniedResponse(); denied != nil {
 			for _, h := range denied.GetHeaders() {
-				set.Set(h.GetHeader().GetKey(), h.GetHeader().GetValue())
+				set.Add(h.GetHeader().GetKey(), h.GetHeader().GetValue())
 			}
 			status := cmp.Or(int(denied.GetStatus().GetCode()), http.StatusForbidden)
 			return nil, nil, &http.Response{
@@ -126,15 +133,34 @@ func askGRPC(t testing.TB, nodes [2]string) asks {
 	}
 }
 
+// envoyHTTPFilter is what the stand-in reads of the filter in envoy-http.yaml.
+type envoyHTTPFilter struct {
+	allowed     headerPatterns // These headers of the request reach the node.
+	added       []struct{ Key, Value string }
+	allowedBack headerPatterns // These headers of a refusal reach the client. Without patterns, all do.
+}
+
+type headerPatterns struct{ Patterns []exactMatch }
+
+func (p headerPatterns) matches(name string) bool {
+	return slices.Contains(p.Patterns, exactMatch{Exact: strings.ToLower(name)})
+}
+
 // askHTTP takes every 5xx for a failure.
-func askHTTP(nodes [2]string) asks {
+func askHTTP(t testing.TB, nodes [2]string, query string) asks {
+	var filter envoyHTTPFilter
+	decodeKey(t, "envoy-http.yaml", "allowed_headers", &filter.allowed)
+	decodeKey(t, "envoy-http.yaml", "headers_to_add", &filter.added)
+	decodeKey(t, "envoy-http.yaml", "allowed_client_headers", &filter.allowedBack)
+
 	return func(r *http.Request) (http.Header, []string, *http.Response) {
 		for _, addr := range nodes {
-			answer, err := askOne(r.Context(), addr, r)
+			answer, err := filter.ask("http://"+addr+"/v1/check?"+query+"&uri=", r)
 			if err != nil || answer.StatusCode >= 500 {
 				continue
 			}
 			if answer.StatusCode != http.StatusOK {
+				maps.DeleteFunc(answer.Header, filter.hidesFromClient)
 				return nil, nil, answer
 			}
 			set := http.Header{}
@@ -149,17 +175,24 @@ func askHTTP(nodes [2]string) asks {
 	}
 }
 
-func askOne(ctx context.Context, addr string, r *http.Request) (*http.Response, error) {
-	path := "/v1/check?require_aud=api&require_claim=sub:alice&uri=" + r.RequestURI
-	req, err := http.NewRequestWithContext(ctx, r.Method, "http://"+addr+path, nil)
+func (f envoyHTTPFilter) ask(prefix string, r *http.Request) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(r.Context(), r.Method, prefix+r.RequestURI, nil)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range []string{
-		"Authorization", "Cookie", "Sec-Fetch-Site", "Sec-Fetch-Mode", "Rescind-Version", "Rescind-Max-Staleness",
-		"X-Forwarded-Access-Token", "Cf-Access-Jwt-Assertion",
-	} {
-		req.Header[name] = r.Header[name]
+	for name, values := range r.Header {
+		if f.allowed.matches(name) {
+			req.Header[name] = values
+		}
+	}
+
+	format := strings.NewReplacer("%REQ(:AUTHORITY)%", r.Host, "%REQ(:PATH)%", r.RequestURI)
+	for _, header := range f.added {
+		req.Header.Set(header.Key, format.Replace(header.Value))
 	}
 	return http.DefaultClient.Do(req)
+}
+
+func (f envoyHTTPFilter) hidesFromClient(name string, _ []string) bool {
+	return len(f.allowedBack.Patterns) > 0 && !f.allowedBack.matches(name)
 }

@@ -50,7 +50,7 @@ func TestIngressNginxChecksEveryIngressAlike(t *testing.T) {
 	}
 }
 
-func imitateIngressNginx(t testing.TB, backend string, nodes [2]string) string {
+func imitateIngressNginx(t testing.TB, backend string, nodes [2]string, query string) string {
 	if _, err := exec.LookPath("nginx"); err != nil {
 		t.Skip("nginx is not on the PATH")
 	}
@@ -82,6 +82,7 @@ func imitateIngressNginx(t testing.TB, backend string, nodes [2]string) string {
 		settings["large-client-header-buffers"], settings["proxy-buffer-size"], settings["proxy-busy-buffers-size"])
 	dir, front := t.TempDir(), launch.FreeAddr(t)
 	checkURL := strings.Replace(settings["global-auth-url"], "rescind.default.svc.cluster.local:8080", nodes[0], 1)
+	checkURL = strings.Replace(checkURL, recipeQuery, query, 1)
 	write(t, filepath.Join(dir, "main.conf"), fmt.Sprintf(`daemon off; pid %s/pid; error_log stderr; events {}
 		http { access_log off; %s server {
 			listen %s;
@@ -92,7 +93,8 @@ func imitateIngressNginx(t testing.TB, backend string, nodes [2]string) string {
 				proxy_set_header Content-Length "";
 				proxy_set_header X-Forwarded-Proto "";
 				%s
-				proxy_pass %s;
+				set $target "%s";
+				proxy_pass $target;
 			}
 			%s
 		}}`, dir, buffers, front, settings["global-auth-method"], settings["global-auth-snippet"], checkURL, &locations))

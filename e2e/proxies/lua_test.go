@@ -57,7 +57,7 @@ func TestLuaGateways(t *testing.T) {
 	}
 }
 
-func imitateKong(t testing.TB, backend string, nodes [2]string) string {
+func imitateKong(t testing.TB, backend string, nodes [2]string, query string) string {
 	var recipe struct {
 		Services []struct {
 			Name   string
@@ -85,7 +85,7 @@ func imitateKong(t testing.TB, backend string, nodes [2]string) string {
 			answersPreflights = !plugin.Config.PreflightContinue
 		}
 	}
-	function := newLuaFunction(t, "kong", source, nodes)
+	function := newLuaFunction(t, "kong", source, nodes, query)
 	return serveHandler(t, func(w http.ResponseWriter, r *http.Request) {
 		r.URL.Path, r.URL.RawPath = normalized(r.URL.Path), "" // Kong forwards the normalized path
 		route, upstream := "api", backend
@@ -116,7 +116,7 @@ func imitateKong(t testing.TB, backend string, nodes [2]string) string {
 	})
 }
 
-func imitateAPISIX(t testing.TB, backend string, nodes [2]string) string {
+func imitateAPISIX(t testing.TB, backend string, nodes [2]string, query string) string {
 	var recipe struct {
 		Routes []struct {
 			ID, URI       string
@@ -130,7 +130,7 @@ func imitateAPISIX(t testing.TB, backend string, nodes [2]string) string {
 	}
 	decode(t, "apisix.yaml", "", &recipe)
 	plugins := recipe.GlobalRules[0].Plugins
-	function := newLuaFunction(t, "apisix", plugins["serverless-pre-function"].Functions[0], nodes)
+	function := newLuaFunction(t, "apisix", plugins["serverless-pre-function"].Functions[0], nodes, query)
 	return serveHandler(t, func(w http.ResponseWriter, r *http.Request) {
 		route, upstream := "api", backend
 		for _, candidate := range recipe.Routes {
@@ -189,12 +189,11 @@ type luaFunction struct {
 	runs            atomic.Int64 // seeds math.random
 }
 
-func newLuaFunction(t testing.TB, gateway, source string, nodes [2]string) *luaFunction {
+func newLuaFunction(t testing.TB, gateway, source string, nodes [2]string, query string) *luaFunction {
 	if _, err := exec.LookPath("lua5.1"); err != nil {
 		t.Skip("lua5.1 is not on the PATH")
 	}
-	source = strings.NewReplacer("require_aud=api", "require_aud=api&require_claim=sub:alice",
-		"127.0.0.1:8080", nodes[0], "127.0.0.1:8081", nodes[1]).Replace(source)
+	source = strings.NewReplacer(recipeQuery, query, "127.0.0.1:8080", nodes[0], "127.0.0.1:8081", nodes[1]).Replace(source)
 	return &luaFunction{t: t, gateway: gateway, source: source}
 }
 

@@ -2,8 +2,11 @@ package proxies_test
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"regexp"
@@ -14,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/internal/wiring/startup"
 )
 
 // readRecipe returns a file of deploy/recipes.
@@ -163,12 +167,8 @@ func TestEnvoyExemptsOnlyLogouts(t *testing.T) {
 		Filters map[string]struct{ Disabled bool } `yaml:"typed_per_filter_config"`
 	}
 	for file, cluster := range map[string]string{"envoy-grpc.yaml": "rescind-http", "envoy-http.yaml": "rescind"} {
-		var document yaml.Node
 		var routes []route
-		decode(t, file, "", &document)
-		if err := findKey(&document, "routes").Decode(&routes); err != nil {
-			t.Fatal(err)
-		}
+		decodeKey(t, file, "routes", &routes)
 		unchecked := slices.DeleteFunc(routes, func(r route) bool {
 			return !r.Filters["envoy.filters.http.ext_authz"].Disabled
 		})
@@ -180,6 +180,48 @@ func TestEnvoyExemptsOnlyLogouts(t *testing.T) {
 			match.Headers[0].StringMatch.Exact == "DELETE"
 		if !onlyDelete || match.SafeRegex.Regex != "/v1/sessions?" || unchecked[0].Route.Cluster != cluster {
 			t.Errorf("%s: the unchecked route must send only logouts to Rescind: %+v", file, unchecked[0])
+		}
+	}
+}
+
+func TestEnvoyReportsTheClientsAddress(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{"envoy-grpc.yaml", "envoy-http.yaml"} {
+		var usesRemoteAddress bool
+		decodeKey(t, file, "use_remote_address", &usesRemoteAddress)
+		if !usesRemoteAddress {
+			t.Errorf("%s passes on the client's X-Forwarded-For without adding its address", file)
+		}
+	}
+}
+
+func TestEnvoysHealthCheckPassesAtANodeOnLoopback(t *testing.T) {
+	t.Parallel()
+	s := newSetup(t)
+	s.meet(t)
+	node := new(startup.HostCheck).Handler(s.asked[0].Listener, s.asked[0].Config.Handler)
+
+	for file, cluster := range map[string]string{"envoy-grpc.yaml": "rescind-http", "envoy-http.yaml": "rescind"} {
+		var check struct{ Path, Host string }
+		decodeKey(t, file, "http_health_check", &check)
+		host := cmp.Or(check.Host, cluster)
+
+		answer := httptest.NewRecorder()
+		node.ServeHTTP(answer, httptest.NewRequest("GET", "http://"+host+check.Path, nil))
+		if answer.Code != http.StatusOK {
+			t.Errorf("%s: the health check gets %d: %s", file, answer.Code, answer.Body)
+		}
+	}
+}
+
+// decodeKey reads the value of the first key with this name in a recipe. Without such a key, into stays as it is.
+func decodeKey(t testing.TB, file, key string, into any) {
+	t.Helper()
+	var document yaml.Node
+	decode(t, file, "", &document)
+	if value := findKey(&document, key); value != nil {
+		if err := value.Decode(into); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

@@ -25,10 +25,10 @@ type proxy struct {
 	title, version string // for people
 	silent         bool   // it can't write a body of its own
 
-	standIn func(t testing.TB, nodes [2]string) asks // instead of a program: see envoys
+	standIn func(t testing.TB, nodes [2]string, query string) asks // instead of a program: see envoys
 
 	// imitate replaces the whole proxy, and returns its URL.
-	imitate func(t testing.TB, backend string, nodes [2]string) string
+	imitate func(t testing.TB, backend string, nodes [2]string, query string) string
 }
 
 var proxies = []proxy{
@@ -64,14 +64,24 @@ var proxies = []proxy{
 	},
 }
 
-// start runs the proxy in front of a backend and beside two nodes, and returns its URL.
+// recipeQuery is the query of the check in the recipes.
+const recipeQuery = "require_aud=api"
+
+// start runs the proxy in front of a backend and beside two nodes, and returns its URL. Only alice's tokens pass, so
+// that a token can be good and not enough.
 func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
 	t.Helper()
+	return p.startWithQuery(t, backend, nodes, recipeQuery+"&require_claim=sub:alice")
+}
+
+// startWithQuery is like start, and replaces the query of the check.
+func (p proxy) startWithQuery(t testing.TB, backend string, nodes [2]string, query string) string {
+	t.Helper()
 	if p.standIn != nil {
-		return serveAsEnvoy(t, backend, p.standIn(t, nodes))
+		return serveAsEnvoy(t, backend, p.standIn(t, nodes, query))
 	}
 	if p.imitate != nil {
-		return p.imitate(t, backend, nodes)
+		return p.imitate(t, backend, nodes, query)
 	}
 	path, err := exec.LookPath(p.name)
 	if err != nil {
@@ -83,7 +93,7 @@ func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
 	}
 	_, port, _ := net.SplitHostPort(front)
 	replace := strings.NewReplacer(
-		"require_aud=api", "require_aud=api&require_claim=sub:alice", // so that a token can be good and not enough
+		recipeQuery, query,
 		"127.0.0.1:8080", nodes[0], "127.0.0.1:8081", nodes[1],
 		"127.0.0.1:9000", strings.TrimPrefix(backend, "http://"),
 		"rescind-checks", filepath.Base(dir)+front, // a name for each process
