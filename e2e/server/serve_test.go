@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -126,7 +127,7 @@ func TestHangupWhileStarting(t *testing.T) {
 	t.Parallel()
 	w := newWorkspace(t)
 	addr := launch.FreeAddr(t)
-	launch.Must(t, syscall.Mkfifo(w.file("pipe"), 0o600))
+	launch.Run(t, exec.Command("mkfifo", "-m", "600", w.file("pipe")))
 	p := w.start("serve", "--cluster.key-file", "pipe", "--http.addr", addr, "--shutdown.delay", "0s")
 
 	pipe, err := os.OpenFile(w.file("pipe"), os.O_WRONLY, 0) // The call returns when the node reads its key.

@@ -175,7 +175,7 @@ func (p *Process) Signal(signal syscall.Signal) {
 func (p *Process) End(signal syscall.Signal) {
 	p.isEnding.Store(true)
 	_ = p.running.Signal(signal) // The process may have exited.
-	_ = p.running.Signal(syscall.SIGCONT)
+	_ = p.running.Signal(thawSignal)
 	p.isFrozen.Store(false)
 }
 
@@ -211,13 +211,13 @@ func Kill(processes ...*Process) {
 // Freeze takes all processor time from the process, as a suspended machine does.
 func (p *Process) Freeze() {
 	p.isFrozen.Store(true)
-	p.Signal(syscall.SIGSTOP)
+	p.Signal(freezeSignal)
 }
 
 // Thaw ends a freeze. It does nothing to a process that runs or has exited.
 func (p *Process) Thaw() {
 	if p.isFrozen.Swap(false) {
-		p.Signal(syscall.SIGCONT)
+		p.Signal(thawSignal)
 	}
 }
 
