@@ -11,7 +11,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-const alertRules = "deploy/observe/rules.yml"
+// alertRules is the file to which deploy/observe/rules.yml links. Git for Windows makes no symbolic links.
+const alertRules = "deploy/helm/rescind/rules.yml"
 
 // runbooksIntroduction has apostrophes in place of backquotes, which a raw string cannot hold.
 const runbooksIntroduction = `# Runbooks

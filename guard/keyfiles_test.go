@@ -19,6 +19,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/guard"
+	"rescind/internal/testing/fixtures"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -88,6 +89,7 @@ func (l *sharedLog) take() string {
 }
 
 func TestKeyFilesAreReread(t *testing.T) {
+	fixtures.NeedSymlinks(t)
 	for _, format := range []string{"key set", "PEM", "secret", "further secret"} {
 		t.Run(format, func(t *testing.T) {
 			log, dir := new(sharedLog), t.TempDir()

@@ -12,6 +12,7 @@ import (
 
 	"rescind/cmd/node/internal/client"
 	"rescind/follow/stream"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestStepsOfTheClusterKey: a step out of turn or for another cluster is refused, the files of
@@ -50,9 +51,7 @@ func TestStepsOfTheClusterKey(t *testing.T) {
 			}
 		}
 	}
-	if info, err := os.Stat(key); err != nil || info.Mode().Perm() != 0o640 {
-		t.Errorf("cluster.key has lost its mode: %v", err)
-	}
+	fixtures.WantMode(t, key, 0o640)
 }
 
 // A team that keeps the key in a variable has no key files.

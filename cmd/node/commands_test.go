@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestCompletion asks for words as the scripts for shells do, and has a bash read its own.
@@ -33,12 +34,14 @@ func TestCompletion(t *testing.T) {
 			t.Errorf("%q completes to %q, want %q", line, got, want)
 		}
 	}
+	says(2, "completion", "tcsh")
+
+	fixtures.NeedShell(t, "bash")
 	script := exec.Command("bash", "-n")
 	script.Stdin = strings.NewReader(says(0, "completion", "bash"))
 	if out, err := script.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, out)
 	}
-	says(2, "completion", "tcsh")
 }
 
 // Requested help is ordinary output at every level, and lists the command's own flags. An error for a mistake suggests

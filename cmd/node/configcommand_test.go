@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/wiring/config"
 )
 
@@ -100,6 +101,9 @@ func TestConfigCheckWarns(t *testing.T) {
 		{0o644, good, []string{"admin.token-file: every user", "tokens.issuers[0].hs256-secret-file: every user"}},
 		{0o600, nil, []string{"tokens.issuers is empty", "neither gossip.join nor nats.url", "admin.token-file is not set"}},
 	} {
+		if c.mode != 0o600 && !fixtures.HasFileModes {
+			continue
+		}
 		if err := os.Chmod(secret, c.mode); err != nil {
 			t.Fatal(err)
 		}

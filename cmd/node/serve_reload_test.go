@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -69,10 +70,25 @@ func (s *served) change(more string) {
 	s.t.Helper()
 	put(s.t, s.file("node.yaml"), strings.ReplaceAll(more, "DIR", s.dir))
 	before := s.metric("rescind_config_last_reload_success_timestamp_seconds") // by now: they are read by themselves, too
-	syscall.Kill(os.Getpid(), syscall.SIGHUP)
+	hangUp(s.t)
 	fixtures.Eventually(s.t, "the settings are read again", func() bool {
 		return s.metric("rescind_config_last_reload_success_timestamp_seconds") != before
 	})
+}
+
+// hangUp sends SIGHUP to this process.
+func hangUp(t *testing.T) {
+	t.Helper()
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no SIGHUP")
+	}
+	self, err := os.FindProcess(os.Getpid())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := self.Signal(syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func (s *served) ask(method, path, bearer, body string) (int, string) {
@@ -244,7 +260,7 @@ func TestServeKeepsWhatWasGood(t *testing.T) {
 	s := serveIn(t, good)
 	hash := s.metric("rescind_config_hash")
 	put(t, s.file("node.yaml"), "htp: {}\n")
-	syscall.Kill(os.Getpid(), syscall.SIGHUP)
+	hangUp(t)
 	fixtures.Eventually(t, "the fault is counted", func() bool {
 		return s.metric("rescind_config_last_reload_successful") == "0"
 	})
@@ -312,7 +328,7 @@ func TestServeReloadsUnderLoad(t *testing.T) {
 	for i := range 30 {
 		put(t, s.file("node.yaml"), strings.ReplaceAll(variants[i%3], "DIR", s.dir))
 		before := asked.Load()
-		syscall.Kill(os.Getpid(), syscall.SIGHUP)
+		hangUp(t)
 		fixtures.Eventually(t, "checks go on", func() bool { return asked.Load() > before+40 || stop.Load() })
 	}
 	stop.Store(true)

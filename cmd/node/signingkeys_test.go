@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/fixtures"
 )
 
 // runKeys runs 'keys ...' and returns its exit code and output.
@@ -49,11 +50,8 @@ func TestKeysRotateAndList(t *testing.T) {
 	if err != nil || !bytes.Contains(public, []byte(rotated[0].KeyID)) || bytes.Contains(public, []byte(`"d"`)) {
 		t.Errorf("published %s, %v", public, err)
 	}
-	for name, mode := range map[string]os.FileMode{issuerFile: 0o600, "jwks.json": 0o644} {
-		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Mode().Perm() != mode {
-			t.Errorf("%s: %v, %v", name, info, err)
-		}
-	}
+	fixtures.WantMode(t, filepath.Join(dir, issuerFile), 0o600)
+	fixtures.WantMode(t, filepath.Join(dir, "jwks.json"), 0o644)
 	code, _, problem = runKeys(t, "rotate", "--dir", dir, "--leaked", first[0].KeyID)
 	if left := list(); code != client.ExitOK || !strings.Contains(problem, "--scope kid") || len(left) != 2 ||
 		left[1].State != "signs" || left[1].KeyID == first[0].KeyID {

@@ -16,8 +16,17 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// addressOfPods makes every name resolve to one address, which the returned function sets.
+// addressOfPods makes every name resolve to one address, which the returned function sets. Pods take further
+// loopback addresses, so it skips the test on a system that has only 127.0.0.1.
 func addressOfPods(t *testing.T) (is func(addr string)) {
+	for _, addr := range []string{"127.0.0.2:0", "127.0.0.3:0"} {
+		probe, err := net.Listen("tcp", addr)
+		if err != nil {
+			t.Skipf("the test needs more loopback addresses than macOS has by default: %v", err)
+		}
+		probe.Close()
+	}
+
 	var at atomic.Pointer[netip.AddrPort]
 	useResolver(t, func(context.Context) (net.Conn, error) {
 		ours, theirs := net.Pipe()

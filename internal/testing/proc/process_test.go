@@ -8,10 +8,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 func start(t *testing.T, script string) *Process {
 	t.Helper()
+	fixtures.NeedShell(t, "sh")
 	p, err := Start("sh", exec.Command("sh", "-c", script))
 	if err != nil {
 		t.Fatal(err)

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 var (
@@ -53,6 +55,7 @@ func TestNightlyPartsExist(t *testing.T) {
 }
 
 func TestUnknownStepListsTheSteps(t *testing.T) {
+	fixtures.NeedShell(t, "bash")
 	t.Chdir(root)
 	steps := readSteps(t)
 	nightly := readScript(t, ".ci/nightly")
@@ -79,6 +82,7 @@ func TestUnknownStepListsTheSteps(t *testing.T) {
 
 // The helper skip stands for a part whose program is missing.
 func TestSkippedPartFailsOnlyInTheWorkflow(t *testing.T) {
+	fixtures.NeedShell(t, "bash")
 	t.Chdir(root)
 	for noSkips, want := range map[string]string{"": "0 failed, 1 skipped", "1": "1 failed, 0 skipped"} {
 		nightly := exec.Command("bash", ".ci/nightly", "skip")

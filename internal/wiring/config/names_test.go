@@ -68,7 +68,7 @@ func TestTextsNameSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, file := range []string{"docs/runbooks.md", "deploy/observe/rules.yml"} {
+	for _, file := range []string{"docs/runbooks.md", "deploy/helm/rescind/rules.yml"} {
 		text, err := os.ReadFile(filepath.Join(root, file))
 		if err != nil {
 			t.Fatal(err)
