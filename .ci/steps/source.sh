@@ -29,12 +29,6 @@ tidy() {
 # vet also looks whether the mutations of .ci/nightly still fit the code.
 vet() { in_each_module go vet ./... && go run .ci/mutate.go -fit; }
 
-# other_systems vets the library and the bench, with their tests, for the systems on which no test runs.
-other_systems() {
-  GOOS=darwin GOARCH=arm64 go vet ./... ./bench/...
-  GOOS=windows GOARCH=amd64 go vet ./... ./bench/...
-}
-
 # library builds and vets the library as an application gets it: with the versions of its own go.mod, which the workspace
 # may hide. While those versions equal the workspace's, every result comes from the cache.
 library() { GOWORK=off go build ./... && GOWORK=off go vet ./...; }

@@ -16,8 +16,8 @@ env:
   CI_NO_SKIPS: "1"
 
 jobs:
-  # .ci/run installs Debian packages and makes network namespaces, so it runs in a privileged container. The next job
-  # has the steps that need Docker.
+  # .ci/run installs Debian packages and makes network namespaces, so it runs in a privileged container. The job
+  # containers has the steps that need Docker.
   checks:
     runs-on: ubuntu-24.04
     container:
@@ -37,6 +37,25 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run
+
+  # This job runs the README's test command on macOS and Windows, with only Go installed for it.
+  laptops:
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos-15, windows-2025]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+          cache-dependency-path: "**/go.sum"
+      - run: go test work
 
   containers:
     runs-on: ubuntu-24.04
