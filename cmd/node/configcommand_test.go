@@ -26,8 +26,8 @@ func TestConfigCheckFindsWhatStopsServe(t *testing.T) {
 		secret + "\n    types: [rt+jwt]":         "types",
 		secret + "\n    session-claim: a\n    issued-at-precision: 1m": "issued-at-precision",
 		"hs256-secret-file: " + filepath.Join(dir, "short"):            "bytes",
-		"hs256-secret-file: " + filepath.Join(dir, "gone"):             "no such file",
-		"jwks-file: " + filepath.Join(dir, "gone"):                     "no such file",
+		"hs256-secret-file: " + filepath.Join(dir, "gone"):             fixtures.NoSuchFile(),
+		"jwks-file: " + filepath.Join(dir, "gone"):                     fixtures.NoSuchFile(),
 		"jwks-file: " + filepath.Join(dir, "broken"):                   "jwks-file",
 		secret + "\n    publish-status: [a]":                           "oauth.issuer",
 		secret + "\n    decryption-keys-file: /gone":                   "decryption-keys-file",
@@ -76,7 +76,7 @@ func TestConfigCheckReadsEveryFile(t *testing.T) {
 		}
 		var out bytes.Buffer
 		if code := run(t.Context(), args, nil, &out, &out); code == client.ExitOK ||
-			!strings.Contains(out.String(), "no such file") {
+			!strings.Contains(out.String(), fixtures.NoSuchFile()) {
 			t.Errorf("%q is answered by %d, %s", args, code, out.String())
 		}
 	}

@@ -183,7 +183,7 @@ func productSources(t *testing.T, root string) map[string]string {
 			return nil
 		}
 		relative, err := filepath.Rel(root, path)
-		sources[relative] = comment.ReplaceAllString(get(t, path), "")
+		sources[filepath.ToSlash(relative)] = comment.ReplaceAllString(get(t, path), "")
 		return err
 	})
 	if err != nil {

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"net"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -296,7 +297,8 @@ func TestEmbeddedPortInUse(t *testing.T) {
 		e.Shutdown()
 		t.Fatal("two servers on one port")
 	}
-	if !strings.Contains(err.Error(), "address already in use") || !strings.Contains(err.Error(), used) {
-		t.Errorf("error does not say what is wrong: %v", err)
+	_, inUse := net.Listen("tcp", used) // Each system has its own words, which follow the address.
+	if inUse == nil || !strings.Contains(err.Error(), inUse.Error()) {
+		t.Errorf("error %q does not say what is wrong: %v", err, inUse)
 	}
 }

@@ -28,7 +28,7 @@ func file(t *testing.T, content string) string {
 // the content of any file.
 func TestCheck(t *testing.T) {
 	const secret = "hunter2"
-	good := file(t, secret+"\n")
+	good, missing := file(t, secret+"\n"), filepath.Join(t.TempDir(), "missing.token")
 	for name, c := range map[string]struct {
 		login Login
 		url   string
@@ -41,7 +41,7 @@ func TestCheck(t *testing.T) {
 		"no password":  {Login{User: "u"}, "", "set both nats.user and nats.password-file"},
 		"no user":      {Login{PasswordFile: good}, "", "set both nats.user and nats.password-file"},
 		"no key":       {Login{CertFile: good}, "", "set both nats.tls-cert-file and nats.tls-key-file"},
-		"no such file": {Login{TokenFile: "/does/not/exist"}, "", "nats.token-file: open /does/not/exist"},
+		"no such file": {Login{TokenFile: missing}, "", "nats.token-file: open " + missing},
 		"two lines": {Login{TokenFile: file(t, secret+"\n"+secret)},
 			"", "nats.token-file: the file must hold one line"},
 		"nothing": {Login{User: "u", PasswordFile: file(t, "\n")},

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // Every name that a program can reach must keep working for ever, so the components of a node and the exposed internal
@@ -158,6 +160,7 @@ func readReleasedNames(t *testing.T) []string {
 // TestBoundaryListsTheRelease keeps names from being added to the list of released names. With -update-api it writes
 // that list, which changes only if closedAt or the function closedNames changes.
 func TestBoundaryListsTheRelease(t *testing.T) {
+	fixtures.NeedShell(t, "sh")
 	t.Chdir(root)
 	if exec.Command("git", "cat-file", "-e", closedAt).Run() != nil {
 		t.Skipf("this copy of the repository lacks the commit %s", closedAt)

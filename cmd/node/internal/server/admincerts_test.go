@@ -23,7 +23,7 @@ func TestClientCertificateFiles(t *testing.T) {
 		want                 string
 	}{
 		"good":                {"cert.pem", "alice.crl", "cn:alice", "cert.pem", ""},
-		"no file":             {"none", "", "cn:alice", "cert.pem", "no such file"},
+		"no file":             {"none", "", "cn:alice", "cert.pem", fixtures.NoSuchFile()},
 		"a key":               {"key.pem", "", "cn:alice", "cert.pem", "is not of type"},
 		"empty":               {"empty", "", "cn:alice", "cert.pem", "one or more PEM blocks"},
 		"something after it":  {"more", "", "cn:alice", "cert.pem", "and nothing else"},
