@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -69,6 +70,10 @@ func Start(kind Kind) (*Server, error) {
 }
 
 func start(kind Kind, backend *Server) (_ *Server, err error) {
+	if runtime.GOOS == "windows" {
+		return nil, &proc.Missing{What: "the tests control their database servers with Unix sockets and signals"}
+	}
+
 	s := &Server{Kind: kind, backend: backend}
 	for _, program := range map[Kind][]string{
 		Postgres: {"initdb", "psql"}, MariaDB: {"mariadbd", "mariadb"}, PgBouncer: {"pgbouncer"},
