@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rescind/gossip/internal/survey"
+	"rescind/internal/network/netpolicy"
 	"rescind/internal/retry"
 )
 
@@ -182,7 +183,7 @@ func (m *Memberlist) askWho(ctx context.Context, address string) (survey.Respons
 	switch {
 	case isConnectionRefused(err):
 		return survey.Refused, 0
-	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+	case netpolicy.IsReset(err):
 		return survey.Reset, 0
 	case err != nil:
 		return survey.TimedOut, 0

@@ -9,9 +9,10 @@ import (
 	"os"
 	"regexp"
 	"strings"
-	"syscall"
 
 	"github.com/nats-io/nats.go"
+
+	"rescind/internal/network/netpolicy"
 )
 
 // RefusedError says why a server and this node do not accept each other, in words
@@ -48,7 +49,7 @@ func (l Login) Explain(err error) error {
 const expectsTLSFirst = "it has handshake_first: true (set handshake_first: auto)"
 
 func isClosedByServer(err error) bool {
-	return errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF)
+	return netpolicy.IsReset(err) || errors.Is(err, io.EOF)
 }
 
 // isSilent reports whether a handshake has timed out. The NATS client gives no other read a deadline.
