@@ -16,9 +16,9 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// addressOfPods makes every name resolve to one address, which the returned function sets. Pods take further
-// loopback addresses, so it skips the test on a system that has only 127.0.0.1.
-func addressOfPods(t *testing.T) (is func(addr string)) {
+// needPodAddresses skips the test on a system whose only loopback address is 127.0.0.1.
+func needPodAddresses(t *testing.T) {
+	t.Helper()
 	for _, addr := range []string{"127.0.0.2:0", "127.0.0.3:0"} {
 		probe, err := net.Listen("tcp", addr)
 		if err != nil {
@@ -26,7 +26,10 @@ func addressOfPods(t *testing.T) (is func(addr string)) {
 		}
 		probe.Close()
 	}
+}
 
+// addressOfPods makes every name resolve to one address, which the returned function sets.
+func addressOfPods(t *testing.T) (is func(addr string)) {
 	var at atomic.Pointer[netip.AddrPort]
 	useResolver(t, func(context.Context) (net.Conn, error) {
 		ours, theirs := net.Pipe()
@@ -39,6 +42,7 @@ func addressOfPods(t *testing.T) (is func(addr string)) {
 // A member whose address changes rejoins at the new address and receives messages there, even without seeds.
 func TestAddressChanges(t *testing.T) {
 	t.Parallel()
+	needPodAddresses(t)
 	is := addressOfPods(t)
 	is("127.0.0.2")
 	moves := startGossip(t, 1, func(c *MemberlistConfig) { c.Bind, c.Advertise = "0.0.0.0:0", "pod.rescind.invalid:0" })
@@ -65,6 +69,7 @@ func TestAddressChanges(t *testing.T) {
 // A member that is initially unreachable at its new address rejoins once it becomes reachable, even without seeds.
 func TestAddressBeforeTheWay(t *testing.T) {
 	t.Parallel()
+	needPodAddresses(t)
 	is := addressOfPods(t)
 	is("127.0.0.2")
 	seed := startGossip(t, 3, nil)

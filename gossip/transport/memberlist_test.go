@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"net"
 	"net/netip"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -191,6 +192,9 @@ func TestMemberlistRestartsElsewhere(t *testing.T) {
 
 func TestMemberlistSeedStartsLater(t *testing.T) {
 	t.Parallel()
+	if runtime.GOOS == "windows" { // There, the hosts file lacks localhost, so the tests' resolver asks DNS.
+		addressOfPods(t)("127.0.0.1")
+	}
 	seed := freeAddr(t)
 	_, port, _ := net.SplitHostPort(seed)
 	a := startGossip(t, 1, nil, "dns+localhost:"+port)

@@ -124,6 +124,7 @@ func TestNATSCredentialsExpire(t *testing.T) {
 
 // Missing credentials and mismatched TLS are reported with the name of the missing setting.
 func TestNATSWithoutLogin(t *testing.T) {
+	addressOfPods(t)("127.0.0.1")
 	for _, d := range natstest.Doors(t, nil) {
 		for name, c := range map[string]struct {
 			only   bool // client certificates
@@ -135,7 +136,7 @@ func TestNATSWithoutLogin(t *testing.T) {
 			"another's name": {
 				true, func(c *NATSConfig) {
 					c.Login = d.Login
-					c.URL = strings.Replace(c.URL, "127.0.0.1", "localhost", 1)
+					c.URL = strings.Replace(c.URL, "127.0.0.1", "another.rescind.invalid", 1)
 				}, "not for the name in nats.url",
 			},
 		} {
