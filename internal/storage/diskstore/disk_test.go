@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/cockroachdb/pebble/v2/vfs/vfstest"
 
 	"rescind"
 	"rescind/internal/testing/fixtures"
@@ -106,7 +107,8 @@ func TestNoFailingOperationEndsTheProcess(t *testing.T) {
 						dir, base = filepath.Join(t.TempDir(), "data"), vfs.Default
 					}
 					var broken atomic.Bool
-					disk := errorfs.Wrap(base, errorfs.InjectorFunc(func(op errorfs.Op) error {
+					tracked, listOpenFiles := vfstest.WithOpenFileTracking(base)
+					disk := errorfs.Wrap(tracked, errorfs.InjectorFunc(func(op errorfs.Op) error {
 						if broken.Load() && op.Kind == kind && strings.Contains(filepath.Base(op.Path), file) {
 							return syscall.EIO
 						}
@@ -131,6 +133,10 @@ func TestNoFailingOperationEndsTheProcess(t *testing.T) {
 					}
 					s.Stats()
 					s.Close()
+					var open strings.Builder
+					if listOpenFiles(&open); open.Len() > 0 {
+						t.Errorf("files stay open, so Windows cannot delete them: %s", &open)
+					}
 					broken.Store(false)
 					s, err = Open(dir, Options{Logger: quiet, FS: base})
 					if err != nil {

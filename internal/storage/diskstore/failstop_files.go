@@ -125,6 +125,7 @@ type failStopFile struct {
 	name     string
 	log      bool
 	isDir    bool
+	isClosed bool
 	end      int64 // the number of bytes written
 
 	synced int64 // for a log, the value of end at the last sync
@@ -190,11 +191,16 @@ func (f *failStopFile) Sync() error { return f.sync(f.File.Sync) }
 func (f *failStopFile) SyncData() error { return f.sync(f.File.SyncData) }
 
 func (f *failStopFile) sync(sync func() error) error {
-	if !f.log {
-		return f.do(sync)
+	if f.log {
+		f.failStop.do(f.fillAhead)
+		return f.do(func() error { return f.failStop.timed(sync) })
 	}
-	f.failStop.do(f.fillAhead)
-	return f.do(func() error { return f.failStop.timed(sync) })
+
+	err := f.do(sync)
+	if err != nil {
+		_ = f.Close() // Pebble never closes a table that it cannot sync. Close can only repeat the error.
+	}
+	return err
 }
 
 // zeros is the padding that fillAhead appends to a log. Its length is the most that one call writes.
@@ -220,10 +226,13 @@ func (f *failStopFile) SyncTo(length int64) (full bool, err error) {
 	return full, err
 }
 
-// Close closes the file on disk even after a write failure, to release its descriptor.
+// Close closes the file on disk even after a write failure, to release its descriptor. It is safe to call twice.
 func (f *failStopFile) Close() error {
-	if err := f.File.Close(); err != nil {
-		f.failStop.trip(err)
+	if !f.isClosed {
+		f.isClosed = true
+		if err := f.File.Close(); err != nil {
+			f.failStop.trip(err)
+		}
 	}
 	if f.table && f.failStop.err() != nil {
 		return errStopped
