@@ -155,7 +155,9 @@ func Redact(err error) error {
 	if !ok {
 		return err
 	}
-	if _, err := os.Lstat(failed.Path); err == nil || secretFileName.MatchString(filepath.Base(failed.Path)) {
+	_, missing := os.Lstat(failed.Path)
+	exists := missing == nil && failed.Path != Hidden // Windows takes those dots for the working directory.
+	if exists || secretFileName.MatchString(filepath.Base(failed.Path)) {
 		return failed
 	}
 	return fmt.Errorf("%w (the working directory is %s)", failed.Err, Absolute("."))
