@@ -2,6 +2,7 @@ package diskstore
 
 import (
 	"bytes"
+	"runtime"
 	"testing"
 	"time"
 
@@ -31,8 +32,8 @@ func TestDropFreesTheDisk(t *testing.T) {
 	if m := s.db.Metrics(); m.Total().TablesSize > 10_000 {
 		t.Errorf("tables of %d bytes remain", m.Total().TablesSize)
 	}
-	if before.Commits != 50 || before.Syncs.Count() < 50 || before.Syncs.Sum <= 0 || before.DiskBytes < 1e6 ||
-		before.Failed != nil {
+	isTimed := before.Syncs.Sum > 0 || runtime.GOOS == "windows" // Its clock may not advance during a sync in memory.
+	if before.Commits != 50 || before.Syncs.Count() < 50 || !isTimed || before.DiskBytes < 1e6 || before.Failed != nil {
 		t.Errorf("stats %+v", before)
 	}
 }

@@ -105,6 +105,9 @@ func TestRelativePathsFallBackToTheFile(t *testing.T) {
 	c := loadFromDisk(t, "RESCIND_CONFIG=etc/node.yaml")
 	i := c.Tokens.Issuers[0]
 	got := []string{c.Admin.TokenFile, c.Data.Dir, i.HS256SecretFile, i.HS256MoreSecretFiles[0]}
+	for n := range got {
+		got[n] = filepath.ToSlash(got[n])
+	}
 	if want := []string{"both", "etc/data", "etc/lists/one", "etc/lists/two"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

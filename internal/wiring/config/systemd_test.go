@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -25,6 +26,9 @@ func unitEnvironment(t *testing.T, root string) (environ []string) {
 }
 
 func TestDataDirUnderSystemd(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("systemd's variables hold Unix paths")
+	}
 	root := t.TempDir()
 	environ, state, other := unitEnvironment(t, root), filepath.Join(root, "rescind"), filepath.Join(root, "other")
 	t.Chdir(root)
