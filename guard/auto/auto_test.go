@@ -275,6 +275,7 @@ func testBadSettings(t *testing.T, via entrance) {
 	t.Parallel()
 	busy := must(net.Listen("tcp", "127.0.0.1:0"))
 	defer busy.Close()
+	_, inUse := net.Listen("tcp", busy.Addr().String()) // Each system has its own words.
 	expand := strings.NewReplacer("$KEY", withKey, "$BUSY", busy.Addr().String())
 	for _, c := range []struct{ environ, variable, cure string }{
 		{"RESCIND_GOSSIP_JOIN=$BUSY", "RESCIND_GOSSIP_JOIN", "RESCIND_CLUSTER_KEY"},
@@ -286,7 +287,7 @@ func testBadSettings(t *testing.T, via entrance) {
 		{"RESCIND_NATS_EMBEDDED=127.0.0.1:0", "RESCIND_NATS_EMBEDDED", "RESCIND_NATS_URL"},
 		{"RESCIND_LOG_LEVEL=debug", "RESCIND_LOG_LEVEL", "slog.Default"},
 		{"RESCIND_TOKENS_MAX_LIFETIME=1h", "RESCIND_TOKENS_MAX_LIFETIME", "guard.Config.Lifetime"},
-		{"$KEY RESCIND_GOSSIP_JOIN=$BUSY RESCIND_GOSSIP_BIND=$BUSY", "RESCIND_GOSSIP_BIND", "in use"},
+		{"$KEY RESCIND_GOSSIP_JOIN=$BUSY RESCIND_GOSSIP_BIND=$BUSY", "RESCIND_GOSSIP_BIND", inUse.Error()},
 	} {
 		expectError(t, via.openWith(t.Context(), app, strings.Fields(expand.Replace(c.environ))...), c.variable, c.cure)
 	}
