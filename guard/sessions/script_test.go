@@ -2,6 +2,7 @@ package sessions_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/internal/host"
 	"rescind/guard/sessions"
+	"rescind/internal/hooks"
 	"rescind/internal/issuertext"
 	"rescind/internal/sessionstore"
 	"rescind/rescindtest"
@@ -23,8 +25,8 @@ func (a app) fileBy(filing issuertext.Filing, err error) {
 
 // filingsOfShop are those of a script of the application "shop", before and after that is renamed to "store".
 var filingsOfShop = []issuertext.Filing{
-	{AlsoUnder: []string{"shop"}},
-	{AlsoUnder: []string{"store"}, LiftUnder: []string{"shop"}},
+	{Names: hooks.Names{AlsoUnder: []string{"shop"}}},
+	{Names: hooks.Names{AlsoUnder: []string{"store"}, LiftUnder: []string{"shop"}}},
 }
 
 func TestAScriptsForceRefreshReachesTheNamedAPI(t *testing.T) {
@@ -33,7 +35,7 @@ func TestAScriptsForceRefreshReachesTheNamedAPI(t *testing.T) {
 		tokens := shop.login("ada")
 
 		script := appOn(t, shop.node, sessions.Config{})
-		script.fileBy(issuertext.Filing{AlsoUnder: []string{"shop"}}, nil)
+		script.fileBy(filingsOfShop[0], nil)
 		wantNil(t, script.ForceRefresh(t.Context(), "ada"))
 		wantIs(t, shop.check(tokens), token.ErrExpired)
 		wantNil(t, shop.check(shop.refresh(tokens)))
@@ -97,5 +99,22 @@ func TestEndOthersReportsTheSessionsThatAScriptLeaves(t *testing.T) {
 				t.Errorf("with %+v, got the error %v, want one that names the setting", filing, err)
 			}
 		}
+	})
+}
+
+// A named guard's filing has an error until that guard has seen a token.
+func TestANamedGuardEndsSessionsBesideASeparateApplication(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		node := rescindtest.NewNode(time.Now)
+		sessionstore.Set(node, storeWithSettings{sessionstore.NewMemory()})
+		shop := appOn(t, node, sessions.Config{}, named("shop"))
+		staff := appOn(t, node, sessions.Config{}, named("staff"))
+		inShop := shop.login("ada")
+		kept, other := staff.login("ada"), staff.login("ada")
+
+		staff.fileBy(issuertext.Filing{}, errors.New("the issuer's name is unproven"))
+		wantNil(t, staff.EndOthers(t.Context(), "ada", kept.SessionID))
+		staff.wantEnded(other)
+		shop.wantLive(inShop)
 	})
 }
