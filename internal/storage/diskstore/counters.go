@@ -88,9 +88,6 @@ func (c *copySearch) isOldCopy(stored rescind.Record) bool {
 
 // deleteOld deletes the copies that the search has found so far.
 func (c *copySearch) deleteOld() error {
-	if len(c.old) == 0 {
-		return nil
-	}
 	c.store.copies.mu.Lock()
 	defer c.store.copies.mu.Unlock()
 
