@@ -111,6 +111,17 @@ func TestMetricsOfLeases(t *testing.T) {
 		`rescind_store_check_waits_total 3`, `rescind_followers_leases_expired_total 4`)
 }
 
+func TestOnlyAMemberWithADatabaseCountsUnresponsiveReplicas(t *testing.T) {
+	r := apitest.New(t)
+	if strings.Contains(apitest.Scrape(t, r), "replicas_unresponsive") {
+		t.Error("a member without a database has the metric")
+	}
+
+	r.Node.State.Store.SQL = true
+	r.Node.State.Unresponsive = 2
+	apitest.WantLines(t, apitest.Scrape(t, r), `rescind_replicas_unresponsive 2`)
+}
+
 func TestMetricsOfANodeThatDrains(t *testing.T) {
 	r := apitest.New(t)
 	r.API.Drain()

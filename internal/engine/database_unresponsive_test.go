@@ -12,6 +12,7 @@ import (
 	"rescind"
 	"rescind/internal/fleet"
 	"rescind/internal/storage/sqllog"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqlmodel"
 )
 
@@ -239,10 +240,9 @@ func TestAMissingReplicaIsNotUnresponsive(t *testing.T) {
 		wantUnresponsive(t, r.nodes[0], 1)
 
 		r.stop(1)
-		r.revoke(0, "a", rescind.AckDefault) // A logout reads all registrations.
-		if !slices.ContainsFunc(backend.Peers(), sqllog.Peer.IsMissing) {
-			t.Fatal("the stopped replica is not listed as missing")
-		}
+		fixtures.Eventually(t, "the stopped replica is listed as missing", func() bool {
+			return slices.ContainsFunc(backend.Peers(), sqllog.Peer.IsMissing)
+		})
 		wantUnresponsive(t, r.nodes[0], 0)
 	})
 }

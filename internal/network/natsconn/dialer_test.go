@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"rescind/internal/network/natsconn"
@@ -90,6 +91,23 @@ func TestRenewalNotesTheFilesBeforeTheRedial(t *testing.T) {
 	if *wereNew.Load() {
 		t.Error("the files are still new when the redial begins")
 	}
+}
+
+func TestAServerInProcessReplacesTheURL(t *testing.T) {
+	t.Parallel()
+	s, err := server.NewServer(&server.Options{DontListen: true, NoLog: true, NoSigs: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	defer s.Shutdown()
+
+	dialer := natsconn.Dialer{URL: natstest.NewLink(t, "").Addr(), InProcess: s}
+	_, hangUp, err := dialer.ConnectOnce(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	hangUp()
 }
 
 func TestEndOfTheContextInterruptsAHandshake(t *testing.T) {

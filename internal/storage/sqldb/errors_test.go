@@ -41,3 +41,12 @@ func TestOnlyLastingFailuresOfTLSNeedAnOperator(t *testing.T) {
 		}
 	}
 }
+
+func TestAProbeIgnoresOnlyRefusals(t *testing.T) {
+	if err := unlessRefused(fmt.Errorf("probe: %w", ErrRights)); err != nil {
+		t.Errorf("a missing right gives %v", err)
+	}
+	if err := unlessRefused(errBroken); !errors.Is(err, errBroken) {
+		t.Errorf("a broken connection gives %v", err)
+	}
+}

@@ -44,6 +44,22 @@ func TestFewOfManyHoldersAdoptOrphans(t *testing.T) {
 	})
 }
 
+func TestOfTwoReplicasThatAdoptTheLowerOriginContinues(t *testing.T) {
+	const arrivedAt, cutoff, now = time.Second, 2 * time.Second, time.Minute
+	for _, isOtherLower := range []bool{true, false} {
+		orphans := records(0, 2)
+		u := unlogged{arrivals: map[rescind.Digest]arrival{}}
+		for _, record := range orphans {
+			u.arrivals[record.Digest] = arrival{record: record, at: arrivedAt}
+		}
+
+		u.noteLogged(orphans[:1], now, isOtherLower)
+		if yields := len(u.nextRow(cutoff, true)) == 0; yields != isOtherLower {
+			t.Errorf("the other origin is lower: %v, but this replica yields: %v", isOtherLower, yields)
+		}
+	}
+}
+
 // The author needs longer than orphanedAfter for its backlog.
 func TestHoldersLeaveTheRecordsOfAnOutageToTheirAuthor(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
