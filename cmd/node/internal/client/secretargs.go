@@ -15,7 +15,8 @@ func hideSecretArguments(text string, args []string) string {
 	for _, arg := range args {
 		for _, secret := range secretsIn(arg) {
 			quoted := strconv.Quote(secret)
-			forms = append(forms, secret, quoted[1:len(quoted)-1], userfile.Value(secret), filepath.Clean(secret))
+			asPath := strings.TrimPrefix(filepath.Clean(secret), `.\`) // Windows puts this before a name with a colon.
+			forms = append(forms, secret, quoted[1:len(quoted)-1], userfile.Value(secret), asPath)
 		}
 	}
 
