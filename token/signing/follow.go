@@ -11,8 +11,8 @@ import (
 	"rescind"
 )
 
-// UpdateFile loads the keys at path, calls change, and saves the result. On Unix, it holds a lock that excludes
-// other processes on this host. If change returns an error, the file is unchanged.
+// UpdateFile loads the keys at path, calls change, and saves the result. On Unix and Windows, it holds a lock that
+// excludes other processes on this host. If change returns an error, the file is unchanged.
 func UpdateFile(path string, change func(*KeySet) error) error {
 	unlock, err := lockKeyFile(path)
 	if err != nil {
