@@ -20,11 +20,11 @@ func TestIsResetKnowsThisSystemsErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if err := server.(*net.TCPConn).SetLinger(0); err != nil { // Close then sends a reset.
-		t.Fatal(err)
-	}
 	server.Close()
-	if _, err := client.Read(make([]byte, 1)); !IsReset(err) {
+	for err == nil { // The closed side answers the first write with a reset.
+		_, err = client.Write([]byte("x"))
+	}
+	if !IsReset(err) {
 		t.Errorf("after a reset, this error is not recognised: %v", err)
 	}
 
