@@ -31,7 +31,7 @@ func startAppSite(t *testing.T, fields string) *appSite {
 	put(t, filepath.Join(s.dir, "node.yaml"), `
 http: {addr: "`+s.addr+`"}
 admin: {token-file: admin.token}
-data: {dir: "`+filepath.Join(s.dir, "data")+`"}
+data: {dir: "`+filepath.ToSlash(filepath.Join(s.dir, "data"))+`"}
 gossip: {bind: "127.0.0.1:0"}
 shutdown: {delay: 0s}
 tokens: {issuers: [{issuer: app, preset: simplejwt, hs256-secret-file: jwt.secret, `+fields+`}]}`)
