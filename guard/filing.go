@@ -97,7 +97,8 @@ func (g *Guard) readSettings(hasSeenToken bool) (issuertext.Table, error) {
 	if rivals := table.RivalsOf(g.issuer.Issuer); len(rivals) > 0 {
 		g.mismatches.warn(fmt.Sprintf("the issuer names %q and %q may share a secret, and a ban under one may not apply "+
 			"under the other. If they are one application, set the same guard.Config.Issuer.Issuer in all of its "+
-			"programs, and delete the row of the unused name in rescind_settings. Otherwise give each a name",
+			"programs, keep any name that its API has had in IssuerAliases, and then delete the row of the unused name in "+
+			"rescind_settings. Otherwise give each a name",
 			g.issuer.Issuer, rivals[0]))
 	}
 	return table, err

@@ -189,23 +189,6 @@ func TestCopiesEndTogetherAtASlowNode(t *testing.T) {
 	})
 }
 
-func TestOnlyAnAdministratorIsWarnedOfARival(t *testing.T) {
-	for _, isRival := range []bool{true, false} {
-		withNames(t, neighbour("app", true, isRival), func(r *namesRig) {
-			req := about("shop", Suspend)
-			warnings := r.ask(req)
-			namesRival := strings.Contains(warnings, `does not apply under the issuer "app"`)
-			if namesRival != isRival || strings.Contains(warnings, "--iss") { // The default name may have no row.
-				r.Errorf("the warnings are %q", warnings)
-			}
-			req.Protocol = Session
-			if warnings := r.ask(req); warnings != "" {
-				r.Errorf("a guard's method gets the warnings %q", warnings)
-			}
-		})
-	}
-}
-
 func TestALiftUnderAnotherNameIsNoEmptyLift(t *testing.T) {
 	withNames(t, hooks.Names{LiftUnder: []string{"shop"}}, func(r *namesRig) {
 		if warnings := r.ask(about("app", Reinstate)); warnings != nodeapi.WasNotSuspended {

@@ -28,24 +28,47 @@ func (s *Service) warningsOfNeighbours(req Request) []string {
 func WarningsOf(s *Service, names hooks.Names, user string, end time.Time) []string {
 	warnings := slices.Clone(names.Doubts)
 	for _, neighbour := range names.Neighbours {
-		switch theirs := s.endOf(neighbour.Name, user); {
+		theirs := s.endOf(neighbour.Name, user)
+		switch {
 		case outlasts(theirs, end):
-			warnings = append(warnings, warnOf(neighbour.Name, "The user stays suspended under the issuer %q."))
-		case neighbour.IsRival && outlasts(end, theirs):
-			warnings = append(warnings, warnOf(neighbour.Name,
-				"This suspension does not apply under the issuer %q, whose programs may accept the same tokens."))
+			finding := fmt.Sprintf("The user stays suspended under the issuer %q until %s.", neighbour.Name, stamp(theirs))
+			warnings = append(warnings, finding+adviceToRepeat(neighbour.Name)+adviceToRename)
+		case !neighbour.IsRival, !outlasts(end, theirs): // Both names agree, or no program depends on the other.
+			continue
+		case theirs.IsZero():
+			warnings = append(warnings, missesRival(neighbour.Name))
+		default: // To repeat the request under that name would only move the difference to the other side.
+			finding := fmt.Sprintf("Under the issuer %q, the suspension ends earlier, at %s.", neighbour.Name, stamp(theirs))
+			warnings = append(warnings, finding+adviceToRename)
 		}
 	}
 	return warnings
 }
 
-// warnOf returns a finding about another issuer, followed by what to do.
-func warnOf(issuer, finding string) string {
-	where := "with the command's flags --database and --iss"
-	if issuer == recordfmt.GuardIssuer { // A command cannot name an issuer that has no row.
-		where = "in a program whose guard has no issuer name"
+// warningsOfRevocation returns the doubts of a revocation, and a warning for each rival that it misses.
+func warningsOfRevocation(names hooks.Names) []string {
+	warnings := slices.Clone(names.Doubts)
+	for _, neighbour := range names.Neighbours {
+		if neighbour.IsRival && !slices.Contains(names.AlsoUnder, neighbour.Name) {
+			warnings = append(warnings, missesRival(neighbour.Name))
+		}
 	}
-	return fmt.Sprintf(finding+" If that is the same application, repeat the request under that name, %s. Then give all "+
-		"of its programs the same guard.Config.Issuer.Issuer, and delete any row of the unused name in rescind_settings.",
-		issuer, where)
+	return warnings
 }
+
+func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+func missesRival(issuer string) string {
+	finding := fmt.Sprintf("This does not apply under the issuer %q, whose programs may accept the same tokens.", issuer)
+	return finding + adviceToRepeat(issuer) + adviceToRename
+}
+
+func adviceToRepeat(issuer string) string {
+	if issuer == recordfmt.GuardIssuer { // A command cannot name an issuer that has no row.
+		return " If those are the same users, repeat the request in a program whose guard has no issuer name."
+	}
+	return " If those are the same users, repeat the request with the command's flags --database and --iss."
+}
+
+const adviceToRename = " Give all programs of an application the same guard.Config.Issuer.Issuer, and keep any name " +
+	"that its API has had in IssuerAliases. Then delete the row of the unused name in rescind_settings."

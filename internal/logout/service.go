@@ -209,8 +209,8 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 	if req.Action != Revoke {
 		return s.decide(ctx, req)
 	}
-	if req.names != nil {
-		req.ExtraWarnings = slices.Concat(req.ExtraWarnings, req.names.Doubts)
+	if req.names != nil && req.Protocol == Administrator {
+		req.ExtraWarnings = slices.Concat(req.ExtraWarnings, warningsOfRevocation(*req.names))
 	}
 	if s.Complete != nil && !req.AsItIs {
 		completed, before := s.Complete(req.Revocation)
