@@ -84,7 +84,7 @@ func TestAnInterruptedLoadKeepsWhatItHasJudged(t *testing.T) {
 
 	r := result{code: load.Wait().ExitCode(), output: load.Log()}
 	r.readFiles(t, dir)
-	expectAgreement(t, r, "failed: interrupted; until then, ", "revoked, and accepted")
+	expectAgreement(t, r, "failed: ", "revoked, and accepted", "the run was then interrupted")
 	if r.Figures["load.violations"] == 0 || !strings.Contains(r.output, "Correct and wrong answers") {
 		t.Errorf("the figures are %v, and the output is:\n%s", r.Figures, r.output)
 	}

@@ -80,7 +80,7 @@ func (c *Client) SeeRefused(ctx context.Context, t Token) error {
 			a := c.persist(ctx, Answer.Failed, func() Answer { return c.AskEveryWay(ctx, at.Spread(), t) })
 			switch {
 			case a.Accepted():
-				return fmt.Errorf("%w at %s at the end of the run, so it has not ended", ErrWorksAgain, at.Name)
+				return fmt.Errorf("%w at %s at the end of the run", ErrWorksAgain, at.Name)
 			case !a.Refused():
 				return a.Err()
 			}

@@ -232,7 +232,7 @@ func TestTheSummaryCountsRareSurvivors(t *testing.T) {
 	quick := Trial{Windows: []time.Duration{2 * ms}, Refused: 2 * ms}
 	slow := Trial{Windows: []time.Duration{90 * ms}, Refused: 90 * ms, HasOutlivedAnswer: true}
 	expectText(t, New(apitest.Open(t, d), testTimeout).Summary(Trials{quick, slow, quick}),
-		"after the answer to 1 logout, and the longest window was 90 ms. Every replica refused it within 2 ms")
+		"after the answer to 1 of 3 logouts, for up to 90 ms. Typically, every replica refused it within 2 ms")
 }
 
 func TestANewTokenFromACheckIsNamed(t *testing.T) {

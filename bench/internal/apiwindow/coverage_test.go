@@ -23,12 +23,12 @@ func TestAnAllClearNamesItsRoute(t *testing.T) {
 		d := apitest.Serve(t, new(apitest.API).Replica(0))
 		d.Check = "GET /me?key=hunter2"
 		expectText(t, mustMeasure(t, d, oneLogout).Conclusion,
-			"This covers only GET /me: other routes and rare faults were not excluded")
+			"This covers only GET /me: other routes were not tested, and rare faults are not excluded")
 	})
 }
 
 func TestTheAdvisedDurationGivesEnoughLogouts(t *testing.T) {
-	advice := regexp.MustCompile(`too few, so run again with --rounds 1 --duration (\S+)`)
+	advice := regexp.MustCompile(`too few, so run for longer: --duration (\S+) --rounds 1`)
 	for name, test := range map[string]struct{ logoutTakes, duration time.Duration }{
 		"two slow logouts":              {logoutTakes: 13 * time.Second, duration: 25 * time.Second},
 		"a run that is below the pause": {duration: 100 * ms},
@@ -76,7 +76,7 @@ func TestLaterLogoutsLookForWorkersAgain(t *testing.T) {
 		}
 
 		r := mustMeasure(t, d, Schedule{Rate: 1, Duration: 5 * time.Second})
-		expectText(t, r.Conclusion, "The token still worked after the answer to 1 logout")
+		expectText(t, r.Conclusion, "The token still worked after the answer to 1 of 5 logouts")
 	})
 }
 

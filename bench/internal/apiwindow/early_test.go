@@ -112,11 +112,11 @@ func TestAThiefWhoRefreshesBeforeTheLogout(t *testing.T) {
 	}{
 		"outlives a logout of one pair":  {&pairAPI{}, escapes, true},
 		"waits for a token that differs": {&pairAPI{hasNoIDs: true}, escapes, true},
-		"takes over a rotating session":  {&pairAPI{rotates: true, endsSession: true}, "--refresh still gave", true},
+		"takes over a rotating session":  {&pairAPI{rotates: true, endsSession: true}, "refreshed again", true},
 		"keeps only an access token":     {&pairAPI{endsSession: true, delay: time.Hour}, "worked 300ms after", true},
 		"ends with the session":          {&pairAPI{endsSession: true}, isStopped, false},
 		"ends when reuse is detected":    {&pairAPI{rotates: true, detectsReuse: true}, isStopped, false},
-		"has a longer window":            {&pairAPI{endsSession: true, delay: 150 * ms}, "worked for 1", false},
+		"has a longer window":            {&pairAPI{endsSession: true, delay: 150 * ms}, "still got in for 1", false},
 	} {
 		inVirtualTime(t, name, func(t *testing.T) {
 			r, err := measureOnce(t, test.api.serve(t))

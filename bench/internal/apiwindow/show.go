@@ -32,6 +32,7 @@ func (t *Thief) factsOf(trials Trials) facts {
 		check:         t.client.Check.String(),
 		timeout:       t.timeout,
 		replicas:      len(t.client.Replicas),
+		worstReplica:  t.byReplica(trials)[0].Name,
 		hasWorkers:    t.hasWorkers(),
 		hasRefresh:    t.client.HasRefresh(),
 		trials:        trials,
@@ -86,23 +87,24 @@ func (t *Thief) showFigures(r *report.Result, trials Trials) {
 // Summary states the median of windows that have all ended, without a full stop. It says that the token "still worked"
 // only where checks passed after the logout's answer. Otherwise the time is an upper bound, made mostly of round trips.
 func (t *Thief) Summary(trials Trials) string {
-	where, who := "the slowest replica", "Every replica"
+	where, who := "the slowest replica", "every replica"
 	if t.client.HasOneURL() {
-		where, who = "this URL", "This URL"
+		where, who = "this URL", "this URL"
 	}
 	windows := t.Windows(trials)
 	untilRefused := func(trial Trial) time.Duration { return trial.Refused }
 	refusals := t.distribution("", trials, untilRefused, Trial.IsNeverRefused)
-	bound := fmt.Sprintf("%s refused it within %s ms", who, cell(refusals, 0.5))
+	bound := fmt.Sprintf("Typically, %s refused it within %s ms of the logout's request", who, cell(refusals, 0.5))
 
 	switch outlived := trials.count(Trial.hasOutlivedAnswer); {
 	case outlived == 0:
 		return "The token was never accepted after its logout's answer. " + bound
 	case 2*outlived <= len(trials):
-		return fmt.Sprintf("The token still worked after the answer to %s, and the longest window was %s ms. %s",
-			count(outlived, "logout"), cell(windows, 1), bound)
+		return fmt.Sprintf("The token still worked after the answer to %d of %s, for up to %s ms. %s",
+			outlived, count(len(trials), "logout"), cell(windows, 1), bound)
 	}
-	return fmt.Sprintf("After a logout, the token still worked for %s ms at %s", cell(windows, 0.5), where)
+	return fmt.Sprintf("After a logout, the token still worked for %s ms at %s before it was refused",
+		cell(windows, 0.5), where)
 }
 
 func (t *Thief) describeChecks(trials Trials) report.Fact {
@@ -185,7 +187,7 @@ func (t *Thief) table(slowest report.Distribution, trials Trials) report.Table {
 // tableTitle says what the table's times are, so that a reader does not take a short window for an all-clear.
 func (t *Thief) tableTitle(trials Trials) string {
 	switch {
-	case trials.count(Trial.isRenewed) > 0 || t.factsOf(trials).earlyAccess() != "":
+	case trials.count(Trial.isRenewed) > 0 || t.factsOf(trials).hasEarlyGain():
 		return "The window in ms, for the login's access token alone; a thief who refreshes keeps access for longer"
 	case t.client.HasOneURL():
 		return "The window in ms, from a logout's request until the last check that passed"

@@ -113,7 +113,8 @@ func TestTheWindowIsThatOfTheSlowestReplica(t *testing.T) {
 
 			expectWindow(t, r, 312.3, 313.3)
 			expectFigure(t, r, "api.never", 0, 0)
-			expectText(t, r.Conclusion, "still worked for 313 ms at the slowest replica (median of 4 logouts)")
+			expectText(t, r.Conclusion,
+				"still worked for 313 ms at the slowest replica before it was refused (median of 4 logouts)")
 			expectText(t, r.Text(), "the pause between two checks was 1 ms")
 			if lines := strings.Count(r.Text(), "\n"); lines > 30 {
 				t.Errorf("the report has %d lines", lines)
@@ -132,7 +133,8 @@ func TestTheWindowCountsFromTheLogoutsRequest(t *testing.T) {
 
 		expectWindow(t, r, 50, 51)
 		expectFigure(t, r, "api.logout.p50", 400, 400)
-		expectText(t, r.Conclusion, "never accepted after its logout's answer. Every replica refused it within 5")
+		expectText(t, r.Conclusion,
+			"never accepted after its logout's answer. Typically, every replica refused it within 5")
 		expectFigure(t, r, "api.next_passed", 0, 0)
 	})
 	inVirtualTime(t, "the answer comes before one of four replicas", func(t *testing.T) {
@@ -182,17 +184,18 @@ func TestBehindABalancerTheWindowEndsAtTheLastAcceptance(t *testing.T) {
 	inVirtualTime(t, "no check passes", func(t *testing.T) {
 		r := mustMeasure(t, apitest.Serve(t, new(apitest.API).Replica(0)), fewLogouts)
 		expectWindow(t, r, 0, 0)
-		expectText(t, r.Conclusion, "never accepted after its logout's answer. This URL refused it within")
+		expectText(t, r.Conclusion,
+			"never accepted after its logout's answer. Typically, this URL refused it within")
 		expectText(t, r.Text(), "until the last check that passed")
 	})
 }
 
 func TestALogoutThatEndsNothingFails(t *testing.T) {
 	for want, delays := range map[string][]time.Duration{
-		"does not end this token":  {apitest.Never, apitest.Never},
-		"a longer --time-out":      {apitest.Never},
-		"3s after 2 of 2 logouts,": {0, apitest.Never, 0},
-		"at 1 of 2 replicas":       {testTimeout + 2*ms, testTimeout - 2*ms},
+		"does not end this token":                           {apitest.Never, apitest.Never},
+		"a longer --time-out":                               {apitest.Never},
+		"still worked 3s later, at":                         {0, apitest.Never, 0},
+		"at 1 of 2 replicas, most often at http://replica1": {testTimeout + 2*ms, testTimeout - 2*ms},
 	} {
 		inVirtualTime(t, want, func(t *testing.T) {
 			d := apitest.Serve(t, replicasOf(new(apitest.API), delays...)...)

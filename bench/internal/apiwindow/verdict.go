@@ -20,6 +20,8 @@ type facts struct {
 	timeout  time.Duration
 	replicas int
 
+	worstReplica string // This replica has most often accepted a token after the timeout.
+
 	hasWorkers bool // Some URL has accepted a token after refusing it.
 	hasRefresh bool
 
@@ -37,6 +39,7 @@ type facts struct {
 // verdict returns at most four sentences: one or two with the result, one with what it covers, and one with the next
 // step. The run has failed if the thief has kept access.
 func (f facts) verdict() (text string, hasFailed bool) {
+	const keepsAccess = "a thief who refreshes before the logout keeps access: "
 	var result, next string
 	renewed := f.trials.count(Trial.isRenewed)
 	hasFailed = true
@@ -53,9 +56,12 @@ func (f facts) verdict() (text string, hasFailed bool) {
 		result = fmt.Sprintf("the refresh token outlives the logout: it gave a working token after %d of %s%s",
 			renewed, f.logouts(), f.describeWay())
 		next = "Make the logout end the refresh token too"
-	case f.early != nil && (f.early.Renewed || f.early.IsNeverRefused()):
-		result = "a thief who refreshes before the logout keeps access: " + f.earlyAccess()
-		next = "Make the logout end the whole session, with every token that a refresh has given"
+	case f.early != nil && f.early.Renewed:
+		result = keepsAccess + "after the logout, that thief refreshed again and got a working token"
+		next = "Make the logout end the whole session, with its newer refresh tokens"
+	case f.early != nil && f.early.IsNeverRefused():
+		result = keepsAccess + fmt.Sprintf("that thief's new access token still worked %v after the logout", f.timeout)
+		next = "Make the logout end the whole session, with its newer access tokens"
 	default:
 		hasFailed = false
 		result = f.describeWindow()
@@ -71,8 +77,8 @@ func (f facts) describeEndless() string {
 	if f.trials.otherWay() != "" {
 		subject, object = "a part of the login", "the whole login"
 	}
-	outcome := fmt.Sprintf("%s still worked %v after %d of %s",
-		subject, f.timeout, f.trials.count(Trial.IsNeverRefused), f.logouts())
+	outcome := fmt.Sprintf("after %d of %s, %s still worked %v later",
+		f.trials.count(Trial.IsNeverRefused), f.logouts(), subject, f.timeout)
 
 	switch {
 	case f.trials.count(Trial.hasEndedSomewhere) == 0:
@@ -80,7 +86,8 @@ func (f facts) describeEndless() string {
 	case f.replicas == 1:
 		outcome = "some logouts do not end their token, or need a longer --time-out: " + outcome
 	default:
-		outcome += fmt.Sprintf(", at %d of %d replicas", f.trials.endlessReplicas(), f.replicas)
+		outcome += fmt.Sprintf(", at %d of %d replicas, most often at %s",
+			f.trials.endlessReplicas(), f.replicas, f.worstReplica)
 	}
 
 	if f.trials.count(Trial.isRenewed) > 0 {
@@ -102,25 +109,19 @@ func (f facts) adviseOnEndless() string {
 		return "Look for a replica or worker that misses logouts or has a cache, " +
 			"or for a request under way that saves the session again"
 	}
-	return "Make the logout end it on every server, or raise --time-out to see whether a cache expires later"
+	return "Make the logout end the thief's copy on the server, or raise --time-out to see whether a cache expires later"
 }
 
-// earlyAccess says what a refresh before the logout has gained the thief. It returns "" if that is nothing.
-func (f facts) earlyAccess() string {
-	switch early := f.early; {
-	case early == nil:
-		return ""
-	case early.Renewed:
-		return "after the logout, --refresh still gave that thief a working token"
-	case early.IsNeverRefused():
-		return fmt.Sprintf("the new token still worked %v after the logout", f.timeout)
-	case early.HasOutlivedAnswer && early.Window() > f.trials.longestWindow():
-		return fmt.Sprintf("the new token still worked for %s ms", report.Number(measure.Millis(early.Window())))
+// hasEarlyGain reports whether a refresh before the logout has given the thief access for longer.
+func (f facts) hasEarlyGain() bool {
+	if f.early == nil {
+		return false
 	}
-	return ""
+	endsLater := f.early.HasOutlivedAnswer && f.early.Window() > f.trials.longestWindow()
+	return endsLater || f.early.Renewed
 }
 
-// describeWindow adds its remarks to the summary's last sentence, because the summary may have two.
+// describeWindow adds its remarks to the summary's sentences, because the summary may have two.
 func (f facts) describeWindow() string {
 	text := fmt.Sprintf("%s (median of %s)", f.summary, f.logouts())
 	if way := f.trials.otherWay(); way != "" {
@@ -129,20 +130,22 @@ func (f facts) describeWindow() string {
 	if f.hasRefresh {
 		text += "; the refresh token was refused"
 	}
-	if access := f.earlyAccess(); access != "" {
-		text += "; when the thief refreshed before a logout, " + access
+	if f.hasEarlyGain() {
+		window := report.Number(measure.Millis(f.early.Window()))
+		rest := strings.ToLower(text[:1]) + text[1:]
+		return fmt.Sprintf("A thief who refreshed before a logout still got in for %s ms; otherwise, %s", window, rest)
 	}
 	return text
 }
 
 func (f facts) coverage(hasFailed bool) string {
-	text := "This covers only " + f.check + ": other routes and rare faults were not excluded"
+	text := "This covers only " + f.check + ": other routes were not tested, and rare faults are not excluded"
 	if hasFailed {
 		text = "The run checked only " + f.check
 	}
 	for _, caveat := range []string{f.checkCaveat, f.refreshCaveat} {
 		if caveat != "" {
-			text += ", and " + caveat
+			text += "; " + caveat
 		}
 	}
 	return text
@@ -163,9 +166,10 @@ func (f facts) adviseOnGaps() string {
 	case len(f.trials) >= enoughLogouts:
 		steps = append(steps, "Next, run again with --check at other routes that serve data")
 	case f.isExhausted:
-		steps = append(steps, fmt.Sprintf("%s, so run again with accounts or tokens for %d", tooFew, enoughLogouts))
+		steps = append(steps, fmt.Sprintf("%s, so run again with %d accounts for {n}, or as many lines in --tokens-file",
+			tooFew, enoughLogouts))
 	default:
-		steps = append(steps, fmt.Sprintf("%s, so run again with --rounds 1 --duration %v to get %d or more",
+		steps = append(steps, fmt.Sprintf("%s, so run for longer: --duration %v --rounds 1 should give %d or more",
 			tooFew, duration, enoughLogouts))
 	}
 

@@ -11,12 +11,13 @@ import (
 func TestTheVerdict(t *testing.T) {
 	const (
 		allClear = "It was never accepted. It was refused within 2 ms"
-		covers   = "This covers only GET /me: other routes and rare faults were not excluded"
+		covers   = "This covers only GET /me: other routes were not tested, and rare faults are not excluded"
 		checked  = "The run checked only GET /me"
 		nextRun  = "Next, run again with --check at other routes that serve data"
-		endIt    = "Make the logout end it on every server, or raise --time-out to see whether a cache expires later"
-		endAll   = "Make the logout end the whole session, with every token that a refresh has given"
-		lookFor  = "Look for a replica or worker that misses logouts or has a cache, " +
+		endIt    = "Make the logout end the thief's copy on the server, " +
+			"or raise --time-out to see whether a cache expires later"
+		endAll  = "Make the logout end the whole session, with its newer "
+		lookFor = "Look for a replica or worker that misses logouts or has a cache, " +
 			"or for a request under way that saves the session again"
 		escapes = "a thief who refreshes before the logout keeps access: "
 	)
@@ -39,7 +40,7 @@ func TestTheVerdict(t *testing.T) {
 		"19 logouts": {
 			change: func(f *facts) { f.trials = f.trials[:19] },
 			want: []string{allClear + " (median of 19 logouts)", covers,
-				"19 logouts are too few, so run again with --rounds 1 --duration 5m1s to get 20 or more"},
+				"19 logouts are too few, so run for longer: --duration 5m1s --rounds 1 should give 20 or more"},
 		},
 		"one logout, with the only token": {
 			change: func(f *facts) {
@@ -47,14 +48,14 @@ func TestTheVerdict(t *testing.T) {
 				f.isExhausted = true
 			},
 			want: []string{allClear + " (median of 1 logout)", covers,
-				"1 logout is too few, so run again with accounts or tokens for 20"},
+				"1 logout is too few, so run again with 20 accounts for {n}, or as many lines in --tokens-file"},
 		},
 		"tokens that were not tried": {
 			change: func(f *facts) {
 				f.checkCaveat = "A was not tried"
 				f.refreshCaveat = "B was not tried"
 			},
-			want: []string{allClear + " (median of 20 logouts)", covers + ", and A was not tried, and B was not tried",
+			want: []string{allClear + " (median of 20 logouts)", covers + "; A was not tried; B was not tried",
 				nextRun + ", and add --refresh, and try the new token by hand after a logout"},
 		},
 		"a part with a window, and a newer token that only ends later": {
@@ -63,9 +64,9 @@ func TestTheVerdict(t *testing.T) {
 				f.hasRefresh = true
 				f.early = &late
 			},
-			want: []string{allClear + " (median of 20 logouts); the thief got in with only cookie:a; " +
-				"the refresh token was refused; " +
-				"when the thief refreshed before a logout, the new token still worked for 90 ms", covers, nextRun},
+			want: []string{"A thief who refreshed before a logout still got in for 90 ms; " +
+				"otherwise, it was never accepted. It was refused within 2 ms (median of 20 logouts); " +
+				"the thief got in with only cookie:a; the refresh token was refused", covers, nextRun},
 		},
 		"a newer token that ends in time": {
 			change: func(f *facts) { f.early = &ended },
@@ -74,13 +75,14 @@ func TestTheVerdict(t *testing.T) {
 		"a newer token that never ends": {
 			change:   func(f *facts) { f.early = &partly },
 			mustFail: true,
-			want:     []string{escapes + "the new token still worked 10s after the logout", checked, endAll},
+			want: []string{escapes + "that thief's new access token still worked 10s after the logout",
+				checked, endAll + "access tokens"},
 		},
 		"a thief who can refresh again": {
 			change:   func(f *facts) { f.early = &renewed },
 			mustFail: true,
-			want: []string{escapes + "after the logout, --refresh still gave that thief a working token",
-				checked, endAll},
+			want: []string{escapes + "after the logout, that thief refreshed again and got a working token",
+				checked, endAll + "refresh tokens"},
 		},
 		"a refresh token that outlives one logout": {
 			change:   func(f *facts) { f.trials[7] = renewed },
@@ -95,7 +97,7 @@ func TestTheVerdict(t *testing.T) {
 			},
 			mustFail: true,
 			want: []string{"the logout does not end this token, or needs a longer --time-out: " +
-				"the token still worked 10s after 2 of 2 logouts, and the refresh token outlives the logout too",
+				"after 2 of 2 logouts, the token still worked 10s later, and the refresh token outlives the logout too",
 				checked, endIt},
 		},
 		"a cookie that lives on": {
@@ -106,13 +108,14 @@ func TestTheVerdict(t *testing.T) {
 			},
 			mustFail: true,
 			want: []string{"the logout does not end the whole login, or needs a longer --time-out: " +
-				"a part of the login still worked 10s after 1 of 1 logout. The thief got in with only cookie:a",
-				checked + ", and B was not tried", endIt},
+				"after 1 of 1 logout, a part of the login still worked 10s later. The thief got in with only cookie:a",
+				checked + "; B was not tried", endIt},
 		},
 		"a replica that misses a logout": {
 			change:   func(f *facts) { f.trials[7] = partly },
 			mustFail: true,
-			want:     []string{"the token still worked 10s after 1 of 20 logouts, at 1 of 2 replicas", checked, lookFor},
+			want: []string{"after 1 of 20 logouts, the token still worked 10s later, " +
+				"at 1 of 2 replicas, most often at http://b", checked, lookFor},
 		},
 		"a worker that misses every logout": {
 			change: func(f *facts) {
@@ -121,7 +124,7 @@ func TestTheVerdict(t *testing.T) {
 			},
 			mustFail: true,
 			want: []string{"the logout does not end this token, or needs a longer --time-out: " +
-				"the token still worked 10s after 1 of 1 logout", checked, lookFor},
+				"after 1 of 1 logout, the token still worked 10s later", checked, lookFor},
 		},
 		"a race behind one URL": {
 			change: func(f *facts) {
@@ -130,7 +133,7 @@ func TestTheVerdict(t *testing.T) {
 			},
 			mustFail: true,
 			want: []string{"some logouts do not end their token, or need a longer --time-out: " +
-				"the token still worked 10s after 1 of 2 logouts", checked, lookFor},
+				"after 1 of 2 logouts, the token still worked 10s later", checked, lookFor},
 		},
 		"a token that works again": {
 			change:   func(f *facts) { f.revival = errors.New("it works again") },
@@ -141,7 +144,7 @@ func TestTheVerdict(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := facts{
-				check: "GET /me", timeout: 10 * time.Second, replicas: 2,
+				check: "GET /me", timeout: 10 * time.Second, replicas: 2, worstReplica: "http://b",
 				trials: slices.Repeat(Trials{ended}, 20), summary: allClear, pace: 10 * time.Second,
 			}
 			test.change(&f)

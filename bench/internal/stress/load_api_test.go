@@ -171,7 +171,7 @@ func TestTheShortestLoadJudgesALogout(t *testing.T) {
 	t.Parallel()
 	url := serve(t, new(apitest.API).Replica(apitest.Never))
 	r, err := loadFakeAPI(t, url, "--logout-everywhere", "none", "--rate", "1", "--users", "1")
-	if err == nil || !strings.Contains(r.Conclusion, "1 revoked, and accepted") {
+	if err == nil || !strings.Contains(r.Conclusion, "1 for a token that was revoked, and accepted") {
 		t.Errorf("the run ends with %v:\n%s", err, r.Text())
 	}
 }

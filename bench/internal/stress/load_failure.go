@@ -17,9 +17,9 @@ func (d *driver) failure(answered int64) error {
 	fault := d.fault()
 	switch {
 	case d.isInterrupted && fault != nil:
-		return fmt.Errorf("%w; until then, %w", report.ErrInterrupted, fault)
+		return fmt.Errorf("%w; the run was then %w", fault, report.ErrInterrupted)
 	case d.isInterrupted:
-		return fmt.Errorf("%w after %d answers, none of them wrong; only a complete run can pass",
+		return fmt.Errorf("%w, and only a complete run can pass; none of the %d answers so far was wrong",
 			report.ErrInterrupted, d.tally.Total())
 	case fault != nil:
 		return fault
@@ -78,8 +78,9 @@ func (d *driver) unansweredKind() error {
 			continue
 		}
 		if all := d.times[kind].TotalCount(); failed*100 > all*maxUnavailablePercentOfKind {
-			return fmt.Errorf("%d of %d requests of the kind %q got no verdict (the limit is %d %%); "+
-				"see the logs of the API", failed, all, d.site.labelOf(kind)[0], maxUnavailablePercentOfKind)
+			return fmt.Errorf("%d of %d requests of the kind %q got no verdict, but 408, 502 to 504, 202 or no answer "+
+				"(the limit is %d %%); see the logs of the API",
+				failed, all, d.site.labelOf(kind)[0], maxUnavailablePercentOfKind)
 		}
 	}
 	return nil
@@ -95,7 +96,7 @@ func (d *driver) wrongAnswers() error {
 	var kinds []string
 	for v := measure.Correct + 1; v <= measure.Unanswered; v++ {
 		if count := d.tally.Of(v); count > 0 {
-			kinds = append(kinds, fmt.Sprint(count, " ", v))
+			kinds = append(kinds, fmt.Sprint(count, " for a token that was ", v))
 		}
 	}
 	err := fmt.Errorf("%d of %d answers were wrong (%s)", wrong, d.tally.Total(), strings.Join(kinds, "; "))

@@ -105,7 +105,7 @@ func TestARateLimitHidesNoTokenThatOutlivesItsLogout(t *testing.T) {
 		l.do(opCheck)
 		l.do(opLogout)
 
-		l.expectFailure("1 revoked, and accepted", rateLimitAdvice)
+		l.expectFailure("1 for a token that was revoked, and accepted", rateLimitAdvice)
 	})
 }
 

@@ -51,8 +51,8 @@ func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) erro
 		}
 	}
 	if expired := d.expired.Load(); expired > 0 {
-		r.Conclusion += fmt.Sprintf(". %d of the answers refused an expired token, and say nothing about logouts",
-			expired)
+		r.Conclusion += fmt.Sprintf(". %d of the answers refused an expired token, and say nothing about logouts; "+
+			"shorten --duration to avoid them", expired)
 	}
 	return nil
 }

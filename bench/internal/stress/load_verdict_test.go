@@ -132,7 +132,7 @@ func TestARefusalBeforeTheExpiryIsWrong(t *testing.T) {
 		l := &scriptedLoad{t: t, driver: newDriver(apiSite(apitest.Open(t, d)), time.Second, nil, 1)}
 		l.do(opLogin)
 		time.Sleep(57 * time.Second)
-		expectParts(t, l.conclude(), "1 live, and refused")
+		expectParts(t, l.conclude(), "1 for a token that was live, and refused")
 	})
 }
 
@@ -150,7 +150,7 @@ func TestAnInterruptedLoadCountsNoRequestThatItHasCancelled(t *testing.T) {
 	err := RunLoad(ctx, []string{"--api", url, "--logout-everywhere", "none", "--users", "50", "--rate", "200",
 		"--mix", "login=20,logout=20"}, r)
 	expectVerdict(t, r, err)
-	expectParts(t, r.Conclusion, "failed: interrupted after ", "none of them wrong")
+	expectParts(t, r.Conclusion, "failed: interrupted, ", "answers so far was wrong")
 	failed := r.Figures["load.connection_errors"] + r.Figures["load.logout.failed"]
 	if failed > 0 || strings.Contains(r.Text(), "At the end") {
 		t.Error(r.Text())
