@@ -86,6 +86,21 @@ func TestPreforkedProcessIsNeverAlone(t *testing.T) {
 	check("")
 }
 
+func TestADatabaseBesideALastingStoreAdvisesABackup(t *testing.T) {
+	for variable, hasLogouts := range map[string]bool{
+		"RESCIND_DATA_DIR=/data":        true,
+		"RESCIND_STORE_KIND=disk":       true,
+		"RESCIND_STORE_KIND=jetstream":  true,
+		"RESCIND_STORE_KIND=memory":     false,
+		"RESCIND_CLUSTER_FOLLOW=a:7947": false,
+	} {
+		_, err := Loader{Auto: true, HasDB: true, Environ: []string{withKey, variable}}.Load()
+		if err == nil || strings.Contains(err.Error(), "rescind backup") != hasLogouts {
+			t.Errorf("%s: got %v", variable, err)
+		}
+	}
+}
+
 func TestClusterKeyInHex(t *testing.T) {
 	want := bytes.Repeat([]byte{0xab, 1}, 16)
 	text := hex.EncodeToString(want)
