@@ -1,4 +1,4 @@
-# Rescind's demos. docs/tutorials/compose.md says how to start and use each.
+# Rescind's demos. docs/library/compose.md says how to start and use each.
 #
 #   replicas-sql    an API's replicas with PostgreSQL, on port 8000; the page "Your devices", on port 8001
 #   replicas        the same API without a database

@@ -87,7 +87,7 @@ measure() { # [NAME...]
 
 pages() {
   cd "$root"
-  go test ./docs -run PerformancePage -update-reference
+  go test ./internal/testing/manual -run PerformancePage -update-reference
 }
 
 trap 'exit 130' INT TERM # Otherwise an interrupt would only end the current run.

@@ -75,7 +75,7 @@ func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ac
 // Reinstate lifts the suspension of a subject. It waits for the same acknowledgements and returns the same errors as
 // Revoke. Tokens that were issued up to the receipt's IssuedBefore stay refused. If the subject is not suspended,
 // Reinstate revokes no token, and the receipt has a warning. Its record is then kept only while an earlier suspension
-// may still arrive; see docs/tokens/suspension.md.
+// may still arrive; see docs/library/bans.md.
 func (n *Node) Reinstate(ctx context.Context, r rescind.Reinstatement, ack rescind.Ack) (rescind.Receipt, error) {
 	return n.engine().Reinstate(ctx, r, ack)
 }

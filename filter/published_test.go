@@ -9,7 +9,7 @@ import (
 	"rescind"
 )
 
-// TestPublishedDigests: programs in other languages make digests by docs/any-language/backends.md#read-the-feed
+// TestPublishedDigests: programs in other languages make digests by docs/server/backends.md#read-the-feed
 // and hold theirs against this file. So what is in it never changes without a new label
 // in internal/keys.
 func TestPublishedDigests(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 	"rescind/token"
 )
 
-// These tests follow the advice of docs/go/golang-jwt.md.
+// These tests follow the advice of docs/library/add-logout.md.
 
 func TestSharedSecretBecomesTheRefreshSecret(t *testing.T) {
 	shared := slices.Concat([]byte("old "), secret)

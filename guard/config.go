@@ -91,7 +91,7 @@ type Config struct {
 
 	// DB is the application's PostgreSQL, MySQL or MariaDB database. Packages gossipguard, auto and sqlguard keep the
 	// logouts there, so that they outlive all replicas, and find the other replicas there. Checks stay in memory. DB
-	// needs no variable; see docs/deploy/database.md. The guard never closes or reconfigures the pool, so close the
+	// needs no variable; see docs/library/database.md. The guard never closes or reconfigures the pool, so close the
 	// guard first.
 	DB *sql.DB
 

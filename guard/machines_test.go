@@ -85,7 +85,7 @@ func TestLogoutsFailIfTokensNameTheirUserInAnUnknownClaim(t *testing.T) {
 	}
 }
 
-// docs/deploy/services.md gives this advice for a job that runs after its token has expired.
+// docs/library/followers.md gives this advice for a job that runs after its token has expired.
 func TestAQueuedJobChecksItsStoredToken(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
 		ctx := t.Context()

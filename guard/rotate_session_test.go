@@ -22,7 +22,7 @@ import (
 	"rescind/token"
 )
 
-// refreshToken mints ada's refresh token for a session, as docs/go/golang-jwt.md advises.
+// refreshToken mints ada's refresh token for a session, as docs/library/add-logout.md advises.
 func refreshToken(sid string, extra ...claims) string {
 	all := claims{
 		"sub": "ada", "sid": sid, "jti": rand.Text(), "token_type": "refresh", "exp": time.Now().Add(lifetime).Unix(),

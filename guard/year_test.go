@@ -40,7 +40,7 @@ const (
 	linksPerDevice     = 1.0
 )
 
-// expectedRecords is the formula of docs/evaluate/scale.md, with rates per month and times in months.
+// expectedRecords is the formula of docs/reference/scale.md, with rates per month and times in months.
 func (f fleet) expectedRecords() int {
 	const sessionLength, lifetime = 1, 1
 	logins := float64(f.devices)

@@ -60,7 +60,7 @@ type TrustedIssuer struct {
 
 	// Preset names the library or provider that mints the tokens, such as "laravel" or "cognito". It fills in
 	// Algorithms and the fields that describe the library's claims, where they have their zero values; see WithPreset.
-	// docs/tokens/frameworks.md lists the presets.
+	// docs/reference/frameworks.md lists the presets.
 	Preset string `json:"preset" yaml:"preset"`
 
 	// AllowNoIss also accepts tokens that have no iss, as most frameworks mint them. Revocations of such tokens are

@@ -95,7 +95,7 @@ func TestUnsignedClaimsUnderASharedKey(t *testing.T) {
 }
 
 // Auth.js encrypts the claims again with a new jti, iat and exp whenever it reads the session (nextauthjs/next-auth:
-// packages/core/src/lib/actions/session.ts and packages/core/src/jwt.ts). docs/tokens/issuers.md names the claims that
+// packages/core/src/lib/actions/session.ts and packages/core/src/jwt.ts). docs/server/issuers.md names the claims that
 // help.
 func TestRenewedCookiesOfAuthJS(t *testing.T) {
 	added := fmt.Sprintf(`"sid":"s","auth_time":%d,`, epoch.Unix())

@@ -11,7 +11,7 @@ tutorials() { # [NAME]
     .ci/step tutorial_containers || { [ $? = 75 ] && without=TestTutorials/compose; } || return 1
   fi
   PATH=$CI_TEMP/compose-v1:$PATH
-  go test ./docs -v -count=1 -timeout 1h -run "TestTutorials/$only" -skip "$without" -tutorials | tee "$out"
+  go test ./internal/testing/manual -v -count=1 -timeout 1h -run "TestTutorials/$only" -skip "$without" -tutorials | tee "$out"
   [ -z "$without" ] || skip "the Compose tutorial did not run: $(cat "$CI_WHY")"
   ! grep -q -- '--- SKIP' "$out" || skip "a port that a tutorial needs is taken"
 }
@@ -43,7 +43,7 @@ quick_readme() {
 
 readme_without_docker() {
   ip link set lo up
-  go test ./docs -v -count=1 -timeout 30m -run '^TestReadmeStepsWithoutDocker$' -readme
+  go test ./internal/testing/manual -v -count=1 -timeout 30m -run '^TestReadmeStepsWithoutDocker$' -readme
 }
 
 # readme types the README's commands for Compose in the same way. The replicas gossip on every address, so the step has
@@ -57,7 +57,7 @@ readme() {
   need_busybox
   docker compose version >/dev/null 2>&1 || need_conda docker-compose=2
   GOWORK=off go -C cmd mod download
-  go list -deps -test ./cmd/node ./bench ./docs github.com/nats-io/nats-server/v2 >/dev/null
+  go list -deps -test ./cmd/node ./bench ./internal/testing/manual github.com/nats-io/nats-server/v2 >/dev/null
   go list -C examples -deps ./services/... >/dev/null
   CI_WHY=$CI_WHY exec .ci/isolated-swarm .ci/step isolated_readme
 }
@@ -66,10 +66,10 @@ isolated_readme() {
   tutorial_containers
   stand_ins nats
   export PATH=$CI_TEMP/compose-v1:$PATH DOCKER_BUILDKIT=0 # BuildKit needs the default bridge, which this engine lacks.
-  go test ./docs -v -count=1 -timeout 1h -run '^TestReadmeStepsWithCompose$' -readme
+  go test ./internal/testing/manual -v -count=1 -timeout 1h -run '^TestReadmeStepsWithCompose$' -readme
 }
 
-# blacklist runs the commands of docs/tokens/import-blacklist.md against Redis and PostgreSQL.
+# blacklist runs the commands of docs/server/import-blacklist.md against Redis and PostgreSQL.
 blacklist() {
   need redis-server redis-server
   need_postgres

@@ -27,7 +27,7 @@ func expectOutput(t *testing.T, line, stdin string, code int, says string) {
 	}
 }
 
-// TestCommandsAtAnEmbeddedReplica follows docs/tokens/import-blacklist.md with nothing but the replica's own variables.
+// TestCommandsAtAnEmbeddedReplica follows docs/server/import-blacklist.md with nothing but the replica's own variables.
 func TestCommandsAtAnEmbeddedReplica(t *testing.T) {
 	addr, adminFile := freePorts(t, 1)[0], filepath.Join(t.TempDir(), "admin.token")
 	put(t, adminFile, "an-admin-token-for-tests")
@@ -82,7 +82,7 @@ func TestCommandsAtAnEmbeddedReplica(t *testing.T) {
 	expectOutput(t, "config check --embedded", "", client.ExitUsage, "auto.Open cannot honour it")
 }
 
-// TestRotatingTheKeyOfEmbeddedReplicas follows docs/operate/replicas.md. Each step replaces the only replica.
+// TestRotatingTheKeyOfEmbeddedReplicas follows docs/library/changes.md. Each step replaces the only replica.
 func TestRotatingTheKeyOfEmbeddedReplicas(t *testing.T) {
 	t.Parallel()
 	dir, seeds, secret := t.TempDir(), freePorts(t, 2), []byte("q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1u")

@@ -65,7 +65,7 @@ func TestCommandsAtANode(t *testing.T) {
 
 // People paste a list of issuers with or without the keys above it.
 func TestDevReadsTheSnippetOfTheManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/tokens/frameworks.md")
+	page, err := os.ReadFile("../../docs/reference/frameworks.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -90,7 +90,7 @@ func expectCommand(t *testing.T, code int, stdin, line string, want ...string) {
 	}
 }
 
-// Step 4 of docs/tokens/import-blacklist.md must give different answers before and after the import.
+// Step 4 of docs/server/import-blacklist.md must give different answers before and after the import.
 func TestCheckARefreshToken(t *testing.T) {
 	t.Parallel()
 	s := startAppSite(t, "")

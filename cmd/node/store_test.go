@@ -25,7 +25,7 @@ func TestStatusNamesTheStore(t *testing.T) {
 	startAppSite(t, "").expect(client.ExitOK, "", "status", "disk (this node's own data directory)")
 }
 
-// The variables are those of docs/deploy/platforms.md.
+// The variables are those of docs/library/deploy.md.
 func TestCheckEmbeddedWithADatabase(t *testing.T) {
 	t.Setenv("RESCIND_CLUSTER_KEY", someClusterKey)
 	for _, platform := range []string{"KUBERNETES_SERVICE_HOST", "DYNO", "K_SERVICE"} {

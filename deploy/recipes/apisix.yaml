@@ -1,5 +1,5 @@
 # Apache APISIX asks Rescind before it forwards a request. This recipe is written for APISIX 3.18,
-# and has not run in it; see docs/any-language/proxies.md. The file is for standalone mode, and the Admin API
+# and has not run in it; see docs/server/proxies.md. The file is for standalone mode, and the Admin API
 # takes the same fields.
 #
 # A Lua function makes the check, because the forward-auth plugin knows only one node. That plugin

@@ -1,5 +1,5 @@
 # Envoy Gateway asks Rescind by gRPC before it forwards a request. This recipe is written for
-# Envoy Gateway 1.9, and has not run in it; see docs/any-language/proxies.md.
+# Envoy Gateway 1.9, and has not run in it; see docs/server/proxies.md.
 #
 # It expects the Gateway "gateway" and the Helm release "rescind", with grpc.enabled=true, in the
 # namespace "default". A policy applies only to a Gateway in its own namespace.

@@ -1,6 +1,6 @@
 # Envoy (1.36 or later) asks Rescind by gRPC (ext_authz), at grpc.addr. Prefer this recipe to
 # envoy-http.yaml: each route states its own requirements, DPoP works, and other filters get the claims
-# as dynamic metadata. This recipe has not run in Envoy; see docs/any-language/proxies.md.
+# as dynamic metadata. This recipe has not run in Envoy; see docs/server/proxies.md.
 static_resources:
   listeners:
     - name: api

@@ -1,7 +1,7 @@
 # Envoy (1.36 or later) asks Rescind by HTTP (ext_authz), at http.addr. Envoy appends the original
 # path to path_prefix, and Rescind ignores everything after uri=. Envoy replaces any 5xx with
 # status_on_error. DPoP tokens are refused, so prefer envoy-grpc.yaml. This recipe has not run in
-# Envoy; see docs/any-language/proxies.md.
+# Envoy; see docs/server/proxies.md.
 static_resources:
   listeners:
     - name: api

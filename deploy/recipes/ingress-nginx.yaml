@@ -1,5 +1,5 @@
 # ingress-nginx asks Rescind before it forwards a request. This recipe has not run in the
-# controller; see docs/any-language/proxies.md. The ingress-nginx project ended in March 2026, so prefer
+# controller; see docs/server/proxies.md. The ingress-nginx project ended in March 2026, so prefer
 # another recipe for a new cluster.
 #
 # It expects the Helm release "rescind" in the namespace "default". If Rescind answers 400, 431 or

@@ -1,5 +1,5 @@
 # Istio's ingress gateway asks Rescind by gRPC before it forwards a request. This recipe is
-# written for Istio 1.32, and has not run in Istio; see docs/any-language/proxies.md.
+# written for Istio 1.32, and has not run in Istio; see docs/server/proxies.md.
 #
 # It expects the Helm release "rescind" in the namespace "default", with grpc.enabled=true.
 # First add the provider to meshConfig:

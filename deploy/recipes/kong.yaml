@@ -1,5 +1,5 @@
 # Kong Gateway asks Rescind before it forwards a request. Kong has no free plugin for that, so a
-# Lua function does it. This recipe has not run in Kong; see docs/any-language/proxies.md.
+# Lua function does it. This recipe has not run in Kong; see docs/server/proxies.md.
 #
 # The function needs resty.http. Allow it in kong.conf, or every checked request gets 500:
 #

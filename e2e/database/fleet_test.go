@@ -26,7 +26,7 @@ const (
 	spareHost = fleetSize
 )
 
-// documentedDrivers holds every driver that docs/deploy/database.md names, with its server. They differ in what they do
+// documentedDrivers holds every driver that docs/library/database.md names, with its server. They differ in what they do
 // when a context ends during a statement, and when database/sql discards a connection after driver.ErrBadConn:
 //
 //	driver   a cancelled context                                       a discarded connection

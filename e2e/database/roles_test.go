@@ -112,7 +112,7 @@ func (r *run) adminFor(login, statements string) {
 // INSERT, UPDATE and DELETE. Its statements have the placeholders of a rotation.
 type migration struct {
 	kind    sqltest.Kind
-	heading string // The DDL in docs/deploy/database.md begins with this comment.
+	heading string // The DDL in docs/library/database.md begins with this comment.
 	roles   string
 }
 
@@ -164,13 +164,13 @@ func (r *run) migrate(m migration) {
 	r.killAll()
 }
 
-// documentedSQL returns the block of SQL in docs/deploy/database.md that begins with a heading.
+// documentedSQL returns the block of SQL in docs/library/database.md that begins with a heading.
 func documentedSQL(t *testing.T, heading string) string {
-	page, err := os.ReadFile("../../docs/deploy/database.md")
+	page, err := os.ReadFile("../../docs/library/database.md")
 	launch.Must(t, err)
 	_, rest, isFound := strings.Cut(string(page), "```sql\n"+heading)
 	if !isFound {
-		t.Fatalf("no block of SQL in docs/deploy/database.md begins with %q", heading)
+		t.Fatalf("no block of SQL in docs/library/database.md begins with %q", heading)
 	}
 	block, _, _ := strings.Cut(rest, "```")
 	return heading + block

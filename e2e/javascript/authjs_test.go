@@ -19,7 +19,7 @@ type authApp struct {
 }
 
 func startAuthApp(t *testing.T) authApp {
-	const page = "tokens/issuers.md"
+	const page = "server/issuers.md"
 	a := authApp{project: newProject(t), origin: newOrigin(t)}
 	provider := newOrigin(t)
 	a.start("provider.js", provider, "ALGORITHM=ES256", "CALLBACK="+a.origin+"/auth/callback/work")

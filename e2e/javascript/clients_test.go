@@ -12,7 +12,7 @@ import (
 )
 
 func TestOAuthClients(t *testing.T) {
-	const page = "any-language/issue-tokens.md"
+	const page = "server/issue-tokens.md"
 	p := newProject(t)
 
 	secret := rand.Text() + rand.Text()

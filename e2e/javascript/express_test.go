@@ -7,7 +7,7 @@ import (
 )
 
 func TestExpressJWT(t *testing.T) {
-	const page = "any-language/django.md"
+	const page = "server/django.md"
 	p := newProject(t)
 	secret := rand.Text() + rand.Text()
 	p.write("keys/jwt.secret", secret)

@@ -20,7 +20,7 @@ type provider struct {
 func startProvider(t *testing.T, algorithm string) provider {
 	p := provider{project: newProject(t), origin: newOrigin(t)}
 	p.process = p.start("provider.js", p.origin, "ALGORITHM="+algorithm)
-	node := p.serve(p.recipe("standards/oauth.md", "logout-audience", "https://login.example", p.origin))
+	node := p.serve(p.recipe("server/oauth.md", "logout-audience", "https://login.example", p.origin))
 
 	first := p.logIn("first")
 	node.Await("the node has the provider's keys", func() bool {

@@ -54,7 +54,7 @@ var (
 	lifetimes = []time.Duration{time.Hour, 8 * time.Hour, longestLifetime}
 )
 
-// operator makes the changes that docs/operate/replicas.md describes.
+// operator makes the changes that docs/library/changes.md describes.
 type operator struct {
 	*fleet
 	random  *rand.Rand

@@ -40,7 +40,7 @@ var samples = []sample{
 		protected: "GET /me", logout: "POST /logout", readsBody: "POST /login",
 	},
 	{
-		page: "docs/go/sessions.md", function: "serveSessions",
+		page: "docs/library/sessions.md", function: "serveSessions",
 		protected: "GET /api/", logout: "POST /auth/logout", readsBody: "POST /login",
 	},
 }

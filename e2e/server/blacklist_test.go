@@ -16,7 +16,7 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-var runBlacklistPage = flag.Bool("blacklist", false, "run docs/tokens/import-blacklist.md against Redis and PostgreSQL")
+var runBlacklistPage = flag.Bool("blacklist", false, "run docs/server/import-blacklist.md against Redis and PostgreSQL")
 
 // blacklistTables have the columns of devise-jwt and simplejwt.
 const blacklistTables = `
@@ -32,12 +32,12 @@ insert into token_blacklist_blacklistedtoken (blacklisted_at, token_id) values (
 create table users (id serial primary key, logged_out_at timestamptz);
 insert into users (logged_out_at) values (now() - interval '10 minutes'), (null);`
 
-// TestBlacklistPage pastes the commands of docs/tokens/import-blacklist.md into a shell, beside real servers.
+// TestBlacklistPage pastes the commands of docs/server/import-blacklist.md into a shell, beside real servers.
 func TestBlacklistPage(t *testing.T) {
 	if !*runBlacklistPage {
 		t.Skip("run .ci/step blacklist")
 	}
-	page := fixtures.ReadText(t, "../../docs/tokens/import-blacklist.md")
+	page := fixtures.ReadText(t, "../../docs/server/import-blacklist.md")
 	s := startImportSite(t)
 	socket := s.file("redis.sock")
 	redis := launch.Start(t, "Redis", exec.Command("redis-server", "--port", "0", "--unixsocket", socket, "--save", ""))

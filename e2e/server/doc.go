@@ -6,6 +6,6 @@
 //
 // Some tests need a flag:
 //
-//	-drills     the drills, which follow docs/operate/upgrade.md, keys.md and backup.md under load; see .ci/step drills
-//	-blacklist  the commands of docs/tokens/import-blacklist.md, beside Redis and PostgreSQL; see .ci/step blacklist
+//	-drills     the drills, which follow docs/reference/upgrade.md, keys.md and backup.md under load; see .ci/step drills
+//	-blacklist  the commands of docs/server/import-blacklist.md, beside Redis and PostgreSQL; see .ci/step blacklist
 package server

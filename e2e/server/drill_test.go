@@ -18,7 +18,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// The drills follow docs/operate/upgrade.md, keys.md and backup.md with real processes under load.
+// The drills follow docs/reference/upgrade.md, keys.md and backup.md with real processes under load.
 
 var (
 	drills    = flag.Bool("drills", false, "run the drills: upgrade, change of the key, disaster recovery")

@@ -12,9 +12,9 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-// TestRemovingRescind follows the section "Remove Rescind" of docs/go/golang-jwt.md.
+// TestRemovingRescind follows the section "Remove Rescind" of docs/library/add-logout.md.
 func TestRemovingRescind(t *testing.T) {
-	page := must(os.ReadFile("../../docs/go/golang-jwt.md"))(t)
+	page := must(os.ReadFile("../../docs/library/add-logout.md"))(t)
 	drop := regexp.MustCompile(`DROP TABLE[^;]*;`).FindString(string(page))
 
 	// passes is the application's check after the removal.

@@ -91,7 +91,7 @@ func TestRoleWithoutRights(t *testing.T) {
 			admin(t, d, step)
 			r, err := tryOpen(t, poolOf(t, strings.Replace(d.URL(), "//"+sqltest.User, "//guest", 1)))
 			if i < len(steps)-1 {
-				wantError(t, err, "DDL in docs/deploy/database.md")
+				wantError(t, err, "DDL in docs/library/database.md")
 			} else {
 				must(r, err)(t).revoke(t, "token")
 			}

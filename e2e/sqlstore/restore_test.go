@@ -10,7 +10,7 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-const restorePage = "../../docs/operate/restore-database.md"
+const restorePage = "../../docs/library/restore-database.md"
 
 // restoreCommands are the manual's commands for MySQL and MariaDB.
 type restoreCommands struct{ whileRunning, saveTables, whileStopped string }

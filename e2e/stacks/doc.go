@@ -1,4 +1,4 @@
-// Package stacks runs the commands of docs/evaluate/your-logout.md against real login libraries, without Rescind.
+// Package stacks runs the commands of docs/performance/your-logout.md against real login libraries, without Rescind.
 //
 // Three parties must agree about each set-up: the page's table, the bench, and testdata/truth/steal, which copies a
 // login with curl. ".ci/nightly stacks" installs the libraries from npm and Debian, and runs the tests.

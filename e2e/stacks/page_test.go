@@ -16,7 +16,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-const pageFile = "../../docs/evaluate/your-logout.md"
+const pageFile = "../../docs/performance/your-logout.md"
 
 var (
 	// tableRow matches a row of findings: the heading that has the command, the set-up, and the finding in bold.

@@ -1,4 +1,4 @@
-// A backend behind a proxy that checks tokens with Rescind. See docs/any-language/backends.md.
+// A backend behind a proxy that checks tokens with Rescind. See docs/server/backends.md.
 //
 //   NODES=http://127.0.0.1:8080,http://127.0.0.1:8081 ADMIN_TOKEN_FILE=admin.token PORT=9000 java Backend.java
 //

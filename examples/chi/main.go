@@ -1,5 +1,5 @@
 // Command chi adds logout to a chi application that uses go-chi/jwtauth. Copy guard.go into your own application.
-// Package demo lists the routes, and docs/go/web-frameworks.md names the traps.
+// Package demo lists the routes, and docs/library/web-frameworks.md names the traps.
 package main
 
 import (

@@ -1,5 +1,5 @@
 // Command echo adds logout to an Echo application that uses labstack/echo-jwt. Copy guard.go into your own application.
-// Package demo lists the routes, and docs/go/web-frameworks.md names the traps.
+// Package demo lists the routes, and docs/library/web-frameworks.md names the traps.
 package main
 
 import (

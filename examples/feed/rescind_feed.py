@@ -10,7 +10,7 @@
     except NotReady:
         return 503
 
-The key is what `rescind keys follower` prints. docs/any-language/backends.md#read-the-feed describes what is
+The key is what `rescind keys follower` prints. docs/server/backends.md#read-the-feed describes what is
 read here. It needs Python 3.9 and the package cryptography (Debian: python3-cryptography).
 """
 

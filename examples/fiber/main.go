@@ -1,5 +1,5 @@
 // Command fiber adds logout to a Fiber application. Copy guard.go into your own application. Package demo lists the
-// routes, and docs/go/web-frameworks.md names the traps.
+// routes, and docs/library/web-frameworks.md names the traps.
 package main
 
 import (

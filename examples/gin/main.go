@@ -1,5 +1,5 @@
 // Command gin adds logout to a Gin application that logs its users in with appleboy/gin-jwt 2. Copy guard.go into your
-// own application. Package demo lists the routes, and docs/go/web-frameworks.md names the traps.
+// own application. Package demo lists the routes, and docs/library/web-frameworks.md names the traps.
 package main
 
 import (

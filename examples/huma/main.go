@@ -1,5 +1,5 @@
 // Command huma adds logout to a huma application on net/http's router. Copy guard.go into your own application. Package
-// demo lists the routes, and docs/go/web-frameworks.md names the traps.
+// demo lists the routes, and docs/library/web-frameworks.md names the traps.
 package main
 
 import (

@@ -53,7 +53,7 @@ paths:
     get: {security: [{bearer: []}], responses: {"200": {description: a greeting}}}
 `
 
-// TestOpenAPIValidator tests the recipe for oapi-codegen in docs/go/web-frameworks.md.
+// TestOpenAPIValidator tests the recipe for oapi-codegen in docs/library/web-frameworks.md.
 func TestOpenAPIValidator(t *testing.T) {
 	app := demo.App{Secret: []byte(rand.Text() + rand.Text()), Now: time.Now}
 	node := rescindtest.NewNode(time.Now)

@@ -69,7 +69,7 @@ issuer: {url: %q, keys-file: %s/issuer.jwks}
 }
 
 // consent stands for the pages that Hydra leaves to its operator. It agrees to everything, and puts
-// the session into the access token, as docs/standards/oauth.md says, for every user but "plain".
+// the session into the access token, as docs/server/oauth.md says, for every user but "plain".
 func (s *site) consent(w http.ResponseWriter, r *http.Request) {
 	user, _ := r.Cookie("user")
 	requests, session := s.admin+"/oauth2/auth/requests"+r.URL.Path, "{}"

@@ -19,7 +19,7 @@ var (
 const maxStaleness = 10 * time.Second
 
 // users judges a fleet by its answers alone. It suits runs whose faults stay within the limits of
-// docs/deploy/in-memory.md.
+// docs/library/in-memory.md.
 type users struct {
 	firstLogin rescind.Millis // The time of issue of the oldest good token, or 0 after a total restart.
 	logouts    []confirmedLogout

@@ -12,7 +12,7 @@
 // there, the next request gets 401 here. In return, such a call waits until this guard has the logout, and a check may
 // wait up to 1.1 s when the login service becomes unreachable. A guard that is cut off logs that, and keeps answering
 // from its copy.
-// docs/deploy/services.md describes the set-up.
+// docs/library/followers.md describes the set-up.
 //
 // The guard is the one that [rescind/guard/auto] opens with the same variables, in a much smaller program. Open reads
 // these once, and logs one warning that names any other RESCIND_* variables:

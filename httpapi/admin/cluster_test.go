@@ -19,7 +19,7 @@ func TestClusterView(t *testing.T) {
 		`{"cluster":"prod","identity":"00000000000000aa","name":"a","origin":"00000000000000aa","epoch":3,` +
 			`"version":"v0.0.0-test","uptime_ms":90000,"ready":true,"draining":false,"reasons":["b is ` +
 			`silent"],"problems":[{"name":"unsound","severity":"critical","what":"`,
-		`"do":"See this node's log and docs/operate/troubleshooting.md."}`, `],"staleness_ms":120,"members":[`,
+		`"do":"See this node's log and docs/library/troubleshooting.md."}`, `],"staleness_ms":120,"members":[`,
 		`{"name":"b","origin":"00000000000000bb","epoch":2,"state":"silent","staleness_ms":120,"last_heard_ms":1000,` +
 			`"behind":4,"unacked":5,"clock_skew_ms":-1500,"clock_error_ms":120}`,
 		`"name":"c","origin":"00000000000000cc","epoch":0,"state":"alive","staleness_ms":null,"last_heard_ms":10`,

@@ -28,7 +28,7 @@ const (
 	slowerLogouts = "Logouts still take effect everywhere through the database, but may take 400 ms."
 
 	fixDatabase = "Restart nothing, and fix the database: it must be reachable and take writes, and the pool needs a " +
-		"free connection. The log has the cause. See docs/operate/database-outage.md."
+		"free connection. The log has the cause. See docs/library/database-outage.md."
 )
 
 // databaseAdvice replaces parts of the problems with these names. An empty part stays as it is.
@@ -46,12 +46,12 @@ var databaseAdvice = map[string]advice{
 	string(engine.ReasonStoreAway): {do: fixDatabase},
 	string(engine.ReasonStoreUnfit): {
 		do: "Fix the reported cause at the database. A running replica retries by itself, so restart it only if the " +
-			"cause says so. See docs/operate/database-outage.md.",
+			"cause says so. See docs/library/database-outage.md.",
 	},
 	string(engine.ReasonStoreLost): {
 		meaning: "The running replicas still hold what the database lost.",
 		do: "Restart nothing until this finding has cleared: the running replicas write the missing records back. " +
-			"See docs/operate/restore-database.md.",
+			"See docs/library/restore-database.md.",
 	},
 	string(engine.ReasonStrangers): {
 		meaning: "The replicas skip those rows, and write back the logouts that the database then lacks.",

@@ -143,7 +143,7 @@ var findings = map[string]advice{
 		meaning: "This node may accept the tokens and users that those revocations ended. The finding lasts until " +
 			"they expire.",
 		do: "Restore the earlier value, and give all nodes the same one. To keep the change, revoke the issuer's " +
-			"earlier tokens (rescind revoke --scope iss), and repeat the suspensions. See docs/tokens/issuers.md.",
+			"earlier tokens (rescind revoke --scope iss), and repeat the suspensions. See docs/server/issuers.md.",
 	},
 	"issuer-tokens-misdated": {
 		severity: Warning,
@@ -259,7 +259,7 @@ var findings = map[string]advice{
 		severity: Warning,
 		when:     "The node reports a reason of a kind that this page does not list.",
 		meaning:  "The node is still serving.",
-		do:       "See this node's log and docs/operate/troubleshooting.md.",
+		do:       "See this node's log and docs/library/troubleshooting.md.",
 	},
 	"revocation-warning": {
 		severity: Warning,
@@ -274,7 +274,7 @@ var findings = map[string]advice{
 			"tokens.",
 		do: "Look for an unknown node in 'rescind members', and stop it. Then change the cluster key, starting with " +
 			"'rescind keys cluster add'. If you use cluster.transport-keys-file, replace those keys first. If " +
-			"the database stores the key, read it from there first. See docs/operate/leaks.md.",
+			"the database stores the key, read it from there first. See docs/library/leaks.md.",
 	},
 	"rotations-skipped": {
 		severity: Critical,

@@ -54,7 +54,7 @@ func (v View) withLivePeers() (_ View, unreachable []string) {
 }
 
 const tooManyReplicas = "Run fewer replicas, or raise cluster.max-members. A larger fleet needs a database; " +
-	"see docs/deploy/database.md."
+	"see docs/library/database.md."
 
 // replicaAdvice replaces the advice of the problems with these names. An empty meaning stays as it is.
 var replicaAdvice = map[string]advice{

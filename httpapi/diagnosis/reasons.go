@@ -108,7 +108,7 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 		when:     "The database or the JetStream stream is unreachable.",
 		meaning: notAcknowledged +
 			"The logouts are stored once the store is available again.",
-		do: "Restart nothing, and fix the store. With a database, see docs/operate/database-outage.md. " +
+		do: "Restart nothing, and fix the store. With a database, see docs/library/database-outage.md. " +
 			"With JetStream, check that the servers in nats.url are up and that the stream has a leader (nats stream report).",
 	},
 	engine.ReasonStoreFull: {
@@ -146,7 +146,7 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 		severity: Critical,
 		when:     "Strict one-time tokens are configured, but cannot be consumed.",
 		meaning:  "Requests in mode strict get 503. Checks and logouts are not affected, so the node stays ready.",
-		do:       "Fix the reported cause. The node retries by itself; see docs/tokens/one-time-tokens.md.",
+		do:       "Fix the reported cause. The node retries by itself; see docs/server/one-time-tokens.md.",
 	},
 	engine.ReasonNarrow: {
 		severity: Warning,
@@ -197,7 +197,7 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 			"were rebuilt empty, it holds the last copy of their revocations.",
 		do: "If cluster.follow points to the wrong cluster, correct the address. If the members were rebuilt, run " +
 			"'rescind backup' against this follower before it stops, and restore the file into a member. A restart " +
-			"moves the follower to the new cluster: see docs/operate/backup.md.",
+			"moves the follower to the new cluster: see docs/server/backup.md.",
 	},
 	engine.ReasonMixedParents: {
 		severity: Warning,
@@ -218,7 +218,7 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 		severity: Warning,
 		when:     "This follower gets no lease from its parent in time.",
 		meaning:  "A token may pass just after its logout. Strict checks wait for up to 1.1 s, and then get 503.",
-		do:       "Check the parent's database, its load and the network. See docs/deploy/services.md.",
+		do:       "Check the parent's database, its load and the network. See docs/library/followers.md.",
 	},
 	engine.ReasonNamesDiffer: {
 		severity: Critical,
@@ -237,14 +237,14 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 		severity: Warning,
 		when:     "A live member has another maximum token lifetime.",
 		meaning:  "The node with the shorter lifetime refuses long-lived tokens. Logouts last for the longer one.",
-		do:       "Finish the rollout, or roll it back. See docs/operate/replicas.md.",
+		do:       "Finish the rollout, or roll it back. See docs/library/changes.md.",
 	},
 	engine.ReasonSecretsDiffer: {
 		severity: Critical,
 		when:     "A live member has none of this node's token secrets.",
 		meaning:  "A user who has logged in at one of these replicas gets 401 at the other.",
-		do: "If you are replacing a leaked secret, finish the rollout; see docs/operate/leaks.md. " +
-			"Otherwise roll back, and rotate the secret with guard.Config.OtherSecrets; see docs/operate/replicas.md.",
+		do: "If you are replacing a leaked secret, finish the rollout; see docs/library/leaks.md. " +
+			"Otherwise roll back, and rotate the secret with guard.Config.OtherSecrets; see docs/library/changes.md.",
 	},
 	engine.ReasonWritesPending: {
 		severity: Critical,
@@ -261,7 +261,7 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 		severity: Warning,
 		when:     "A client that is not a member is writing to the JetStream stream, or a database row is unreadable.",
 		meaning:  "The nodes skip those messages, but they take up space in the stream.",
-		do:       "The log lists the subjects or rows. Allow only Rescind nodes to write them; see docs/deploy/nats.md.",
+		do:       "The log lists the subjects or rows. Allow only Rescind nodes to write them; see docs/server/jetstream.md.",
 	},
 	engine.ReasonNoList: {
 		severity: Critical,
@@ -303,7 +303,7 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 			"session. With named members, or across releases, even logouts do not cross between the two.",
 		do: "Make other services followers. " +
 			"Upgrade before you change store.kind, and name the members only when no replica in memory is " +
-			"left. See docs/operate/replicas.md.",
+			"left. See docs/library/changes.md.",
 	},
 }
 

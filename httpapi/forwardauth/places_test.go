@@ -152,7 +152,7 @@ func TestClientCannotMakeARouteOptionalWithAMalformedPath(t *testing.T) {
 	apitest.WantStatus(t, got, 401)
 }
 
-// AWS's load balancer pads the segments of x-amzn-oidc-data, which docs/any-language/proxies.md calls unsupported.
+// AWS's load balancer pads the segments of x-amzn-oidc-data, which docs/server/proxies.md calls unsupported.
 func TestPaddedTokenIsRefused(t *testing.T) {
 	r := apitest.New(t, func(c *httpapi.Config) { c.ForwardAuth.TokenHeaders = []string{"x-amzn-oidc-data"} })
 	got := askWith(r, "/v1/check", "X-Amzn-Oidc-Data", apitest.AccessToken(t)+"=")

@@ -31,7 +31,7 @@ const (
 )
 
 // eventTypes are all that CAEP 1.0, RISC 1.0 and SSF 1.0 define, and those of Google. Each has
-// a row in docs/standards/security-events.md.
+// a row in docs/server/security-events.md.
 var eventTypes = map[string]eventType{
 	caep + "session-revoked":   {ends: endsSession},
 	caep + "credential-change": {ends: endsSubject},

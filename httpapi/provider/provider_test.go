@@ -163,7 +163,7 @@ func TestMessagesThatComeToNothingAreReported(t *testing.T) {
 
 // TestEventTypesAreDocumented, and what each of them ends.
 func TestEventTypesAreDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/standards/security-events.md")
+	doc, err := os.ReadFile("../../docs/server/security-events.md")
 	if err != nil {
 		t.Fatal(err)
 	}

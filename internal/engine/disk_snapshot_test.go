@@ -11,7 +11,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// These tests follow "Restore one member from a snapshot" in docs/operate/disks.md.
+// These tests follow "Restore one member from a snapshot" in docs/server/operate-disks.md.
 
 // restoredWhilePeerIsDown returns three stopped members, of which n2 has been restored from a snapshot. Member n1 was
 // down for the logouts "before" and "after" the snapshot, so n0 is the only member that remembers "after".

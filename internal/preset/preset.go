@@ -1,7 +1,7 @@
 // Package preset describes the tokens that common JWT libraries and identity providers mint by default.
 //
 // One table has a row for each of them. Package token fills in a TrustedIssuer from a row, the command
-// "rescind issuers suggest" recognizes a row's tokens, and docs/tokens/frameworks.md is generated from the table. A new
+// "rescind issuers suggest" recognizes a row's tokens, and docs/reference/frameworks.md is generated from the table. A new
 // row also needs samples of its tokens in internal/testing/fixtures, with which the tests check what the row promises.
 // The preset lexik is an example.
 //
@@ -16,12 +16,12 @@
 //     refresh tokens and reset links. The preset must refuse them, usually with a field such as RequireClaims:
 //     []string{"kind:access"}. If there are none, write "lexik": {}.
 //  4. Run this package's tests, which check that a logout ends the sample's tokens. Then test "rescind issuers suggest"
-//     with the sample, and rewrite docs/tokens/frameworks.md.
+//     with the sample, and rewrite docs/reference/frameworks.md.
 //
 // The last two commands are:
 //
 //	go test ./cmd/node/internal/client -run TestEntry
-//	go test ./docs -run TestFrameworksPage -update-reference
+//	go test ./internal/testing/manual -run TestFrameworksPage -update-reference
 package preset
 
 import (

@@ -134,7 +134,7 @@ func All() []Preset {
 		Add: "`sid`, made in `Authenticator`",
 		Note: "`subject-claim` must equal `IdentityKey`. With version 2, set `refresh-window` to `MaxRefresh`. " +
 			"Version 3 calls `PayloadFunc` at each refresh, so let it only copy the `sid`. Its refresh route must check " +
-			"the stored login; see docs/go/web-frameworks.md.",
+			"the stored login; see docs/library/web-frameworks.md.",
 		Evidence: ranLibrary,
 	}, {
 		Name: "echo-jwt", Title: "Echo's JWT cookbook", OtherNames: []string{"echo", "labstack/echo-jwt"},

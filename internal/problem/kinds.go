@@ -174,7 +174,7 @@ var (
 	Admin    = unauthenticated("admin-token-needed", "")
 	Receiver = unauthenticated("receiver-token-needed", "")
 	Feed     = unauthenticated("feed-token-needed",
-		"the feed requires a bearer token derived from a follower key; see docs/any-language/backends.md#read-the-feed")
+		"the feed requires a bearer token derived from a follower key; see docs/server/backends.md#read-the-feed")
 	AdminOff = Kind{
 		Name: "admin-disabled", Title: "Admin endpoints are disabled",
 		Status: http.StatusForbidden, OAuth: accessDenied,

@@ -12,7 +12,7 @@ const noon = rescind.Millis(1_798_286_400_000) // 2026-12-26T12:00:00Z
 
 var alice = MakeDigest(rescind.ScopeSub, 0xa11ce, 0x1234_5678_9abc_def0)
 
-// The values are part of the stored format, and docs/any-language/backends.md#read-the-feed describes them to other
+// The values are part of the stored format, and docs/server/backends.md#read-the-feed describes them to other
 // languages.
 func TestStoredForm(t *testing.T) {
 	const stamp = noon + 123

@@ -25,7 +25,7 @@ groups:
             Read the last log line, and start the process if it has stopped.
 
             - With a database: a starting replica serves nothing until it has read the database. If that is down, keep
-            the other replicas running, and fix the database. See docs/operate/database-outage.md.
+            the other replicas running, and fix the database. See docs/library/database-outage.md.
 
             - In memory: the replica copies the list from the others, so keep those running.
 
@@ -46,7 +46,7 @@ groups:
             Raise the memory limit, or correct the probe.
 
             - With a database: check it first, because a start waits for it until the startup probe gives up. The
-            liveness probe must not depend on the database. See docs/operate/database-outage.md.
+            liveness probe must not depend on the database. See docs/library/database-outage.md.
 
             - With disks: a node exits when its disk is full. Free disk space, and give each server its own data
             directory.
@@ -64,8 +64,8 @@ groups:
             If the reason is the clock, correct it with NTP.
 
             - With a database: fix the database, and keep the ready replicas running. See
-            docs/operate/database-outage.md. If the log says that the database holds another list, see
-            docs/operate/restore-database.md#if-something-goes-wrong.
+            docs/library/database-outage.md. If the log says that the database holds another list, see
+            docs/library/restore-database.md#if-something-goes-wrong.
 
             - In memory or with disks: the node needs its peers. Bring back the peers that it waits for, or open the
             firewall to peers and issuers. Do not set `cluster.bootstrap` while other nodes hold revocations, because
@@ -85,9 +85,9 @@ groups:
             Remove the cause. Callers must then repeat the refused logouts.
 
             - With a database: restart nothing, and fix the database. The running replicas hold logouts that it lacks,
-            and a new replica would stay unready. See docs/operate/database-outage.md.
+            and a new replica would stay unready. See docs/library/database-outage.md.
 
-            - With JetStream: restart nothing, and fix the NATS servers. See docs/deploy/nats.md#when-the-stream-fails.
+            - With JetStream: restart nothing, and fix the NATS servers. See docs/server/jetstream.md#when-the-stream-fails.
 
             - With disks: take the node out of the load balancer, and repair its disk.
 
@@ -109,7 +109,7 @@ groups:
           do: >-
             Run `rescind status`, which names the store.
 
-            - With a database: restart nothing, and fix the database. See docs/operate/database-outage.md.
+            - With a database: restart nothing, and fix the database. See docs/library/database-outage.md.
 
             - With JetStream: restart nothing, and fix the NATS servers.
 
@@ -135,12 +135,12 @@ groups:
             For most of the last minutes, a member with a database or one of its followers has had no lease. It may
             accept a token after its logout has returned, or answers 503 if `checks.on-stale` is `strict`. Its log gives
             the reason. The alert ignores followers of a relay or of a member without a database, unless they had a
-            parent with a database within the last day. See docs/evaluate/next-request.md.
+            parent with a database within the last day. See docs/library/next-request.md.
           do: >-
             Look at the members first, because their followers depend on them.
 
             - At a member: restart nothing, and fix the database. If it is healthy, check whether the application
-            exhausts the pool. See docs/operate/database-outage.md.
+            exhausts the pool. See docs/library/database-outage.md.
 
             - At a follower that is cut off: restore its connection to a parent, and check that its key is current.
 
@@ -163,7 +163,7 @@ groups:
             A restart does not help.
 
             - With a database: check its load, and whether the application exhausts the pool. See
-            docs/operate/database.md#a-pool-for-rescind-alone.
+            docs/library/operate-database.md#a-pool-for-rescind-alone.
 
             - With JetStream: check the disks of the NATS servers, and the network to them.
 
@@ -219,7 +219,7 @@ groups:
           summary: "Logouts in {{ $labels.job }} wait for replicas that do not acknowledge them"
           description: >-
             Logouts take 400 ms with a database, and 250 ms in memory. The log names a replica that does not answer. See
-            docs/evaluate/next-request.md#slow-logouts.
+            docs/library/next-request.md#slow-logouts.
           do: >-
             Open the gossip port between the replicas for TCP and UDP, correct `gossip.advertise`, or give all replicas
             a common transport.
@@ -292,7 +292,7 @@ groups:
             Some nodes have no protocol version in common, so logouts do not travel between them by gossip or NATS.
             `rescind_build_info` shows the versions.
           do: >-
-            Bring all nodes to one version. See docs/operate/upgrade.md.
+            Bring all nodes to one version. See docs/reference/upgrade.md.
           runbook_url: docs/runbooks.md#rescindotherprotocol
 
       # Section: Transports
@@ -329,7 +329,7 @@ groups:
             Logouts travel only by gossip or the database, if the node has one of them.
           do: >-
             `rescind status` shows the error. Replace the credentials file or the certificate, which the node reads at
-            the next attempt. See docs/deploy/nats.md#log-in.
+            the next attempt. See docs/server/jetstream.md#log-in.
           runbook_url: docs/runbooks.md#rescindtransportrefused
       - alert: RescindReconnects
         expr: 'increase(rescind_transport_reconnects_total[15m]) > 5'
@@ -354,7 +354,7 @@ groups:
             misses the cluster's logouts.
           do: >-
             Correct the sender's key and cluster name, finish the key rotation, or firewall the port. See
-            docs/operate/keys.md.
+            docs/server/keys.md.
 
             - With a database: never change `RESCIND_CLUSTER_NAME` of a running application, because that gives up its
             logouts.
@@ -374,7 +374,7 @@ groups:
           do: >-
             Stop that node, let only your nodes reach the gossip port, and change the cluster key. If the database
             stores the key, whoever can read the database or a dump has it. See
-            docs/operate/leaks.md#the-cluster-key-has-leaked.
+            docs/library/leaks.md#the-cluster-key-has-leaked.
           runbook_url: docs/runbooks.md#rescindroguemember
 
       # Section: Capacity
@@ -387,11 +387,11 @@ groups:
           description: >-
             The revocation list is more than 80% full. At the limit, new revocations are refused, and none is evicted.
             The audit log shows who revokes. One-time tokens are refused earlier. See
-            docs/evaluate/limits.md#auxiliary-records.
+            docs/library/limits.md#auxiliary-records.
           do: >-
             Stop an abusive caller, or raise `revocations.max` or `memory.limit` on every node. A Go replica derives its
             default from the container's memory limit. Otherwise, capacity returns only as revocations expire. Never
-            delete rows from `rescind_log`, because they are the logouts. See docs/evaluate/scale.md.
+            delete rows from `rescind_log`, because they are the logouts. See docs/reference/scale.md.
           runbook_url: docs/runbooks.md#rescindnearlimit
       - alert: RescindFull
         expr: 'increase(rescind_revocations_refused_total{reason="full"}[5m]) > 0'
@@ -458,11 +458,11 @@ groups:
             names the peer.
           do: >-
             If you are replacing a leaked secret, finish the rollout, and do not roll back. See
-            docs/operate/leaks.md#the-signing-secret-has-leaked.
+            docs/library/leaks.md#the-signing-secret-has-leaked.
 
             Roll back in any other case, and rotate the secret with `guard.Config.OtherSecrets`. See
-            docs/operate/replicas.md#rotate-the-secret. If two applications share one database, give each its own list.
-            See docs/operate/database.md#one-list-for-each-application.
+            docs/library/changes.md#rotate-the-secret. If two applications share one database, give each its own list.
+            See docs/library/operate-database.md#one-list-for-each-application.
           runbook_url: docs/runbooks.md#rescindsecretsdiffer
       - alert: RescindLifetimesDiffer
         expr: 'rescind_token_settings_differ{setting="lifetime"} == 1'
@@ -474,7 +474,7 @@ groups:
             Members have differed in `Lifetime` or `tokens.max-lifetime` for 15 minutes, so some refuse tokens that
             others accept. The finding `lifetimes-differ` has both values.
           do: >-
-            Finish the rollout, or roll it back. See docs/operate/replicas.md#change-lifetime.
+            Finish the rollout, or roll it back. See docs/library/changes.md#change-lifetime.
           runbook_url: docs/runbooks.md#rescindlifetimesdiffer
       - alert: RescindConfigInconsistent
         expr: 'count by (job) (count_values by (job) ("hash", rescind_config_hash)) > 1'
@@ -525,7 +525,7 @@ groups:
           description: >-
             Nodes have run different versions for an hour. That is harmless while they share a protocol version.
           do: >-
-            Finish the upgrade. `rescind_build_info` shows the older nodes. See docs/operate/upgrade.md.
+            Finish the upgrade. `rescind_build_info` shows the older nodes. See docs/reference/upgrade.md.
           runbook_url: docs/runbooks.md#rescindversionsmixed
       - alert: RescindCertificateExpires
         expr: 'rescind_certificate_expiry_timestamp_seconds - time() < 3 * 86400'
@@ -590,7 +590,7 @@ groups:
             other. Both nodes log the token's digest.
           do: >-
             Undo the second use in your application. Use mode `strict` for such tokens, or set `one-time.on-double-use`
-            to `end-session`. See docs/tokens/one-time-tokens.md.
+            to `end-session`. See docs/server/one-time-tokens.md.
           runbook_url: docs/runbooks.md#rescinddoubleuse
       - alert: RescindOneTimeUndecided
         expr: 'increase(rescind_tokens_consume_refused_total{reason="undecided"}[10m]) > 0'
@@ -604,7 +604,7 @@ groups:
           do: >-
             Do not switch to mode `available`, which allows double use.
 
-            - With a database: restart nothing, and fix the database. See docs/operate/database-outage.md.
+            - With a database: restart nothing, and fix the database. See docs/library/database-outage.md.
 
             - With JetStream: a claim needs a quorum. Bring back a majority of the NATS servers, or raise the limit that
             the status names.
@@ -675,7 +675,7 @@ groups:
             401, and suspensions are forgotten. A first deployment without `store.empty-until` fires this alert too.
           do: >-
             Restore a backup or repeat the suspensions. Users log in again. Then find out why all replicas stopped at
-            once. See docs/operate/replicas.md#recover-from-a-total-restart.
+            once. See docs/library/changes.md#recover-from-a-total-restart.
           runbook_url: docs/runbooks.md#rescindtotalrestart
       - alert: RescindLogoutsUndone
         # A replica that is ready without having asked for a snapshot has started its list itself.

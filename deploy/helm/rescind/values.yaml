@@ -1,4 +1,4 @@
-# You must set secret.name, and either issuers or issuer.url. See docs/deploy/kubernetes.md.
+# You must set secret.name, and either issuers or issuer.url. See docs/server/kubernetes.md.
 
 image:
   repository: rescind
@@ -13,13 +13,13 @@ imagePullSecrets: []
 # nats.url. Those servers must run JetStream with sync_interval: always.
 store:
   kind: disk
-  size: 1Gi # size of each volume; see docs/evaluate/scale.md
+  size: 1Gi # size of each volume; see docs/reference/scale.md
   storageClass: ""
   replicas: 3 # replicas of the JetStream stream
   assumeSync: false # confirms that every NATS server sets sync_interval: always, which Rescind cannot check
 
 # The number of members. A single member tolerates no failure. To change the number with disks, see
-# docs/deploy/kubernetes.md.
+# docs/server/kubernetes.md.
 replicas: 3
 
 # Lists the pods in cluster.members, if store.kind is disk and replicas is 1, or 3 to 9. A majority of the pods then
@@ -47,7 +47,7 @@ issuers: []
 #    algorithms: [RS256]
 #    jwks-url: https://login.example.com/.well-known/jwks.json
 
-# Set issuer.url to have the nodes issue sessions themselves (docs/any-language/issue-tokens.md). Clients must reach the
+# Set issuer.url to have the nodes issue sessions themselves (docs/server/issue-tokens.md). Clients must reach the
 # nodes at that URL, and followers fetch the public keys from it. Add the signing keys to the Secret with
 # --from-file=issuer.jwks=keys/issuer.jwks. To rotate them, run "rescind keys rotate" and update the Secret. The new key
 # starts signing after 15 minutes, which gives Kubernetes time to deliver it to every pod.
@@ -80,7 +80,7 @@ readyOnlyIfFresh: false
 #
 #   kubectl create secret generic rescind-follower --from-file=follower.key=keys/follower.key --from-file=admin.token=keys/admin.token
 #
-# If the database stores the cluster key, docs/deploy/kubernetes.md shows how to get follower.key.
+# If the database stores the cluster key, docs/server/kubernetes.md shows how to get follower.key.
 followers:
   enabled: false
   secret: ""
@@ -123,7 +123,7 @@ podDisruptionBudget:
   enabled: true
   maxUnavailable: 1
 
-# Memory grows with the number of live revocations; see docs/evaluate/scale.md.
+# Memory grows with the number of live revocations; see docs/reference/scale.md.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 1Gi}

@@ -8,7 +8,7 @@
 //	POST /logout               logs out this device
 //	POST /logout-everywhere    logs out all devices
 //
-// Without RESCIND_* variables, an example runs alone. docs/deploy/in-memory.md shows how replicas find each other.
+// Without RESCIND_* variables, an example runs alone. docs/library/in-memory.md shows how replicas find each other.
 package demo
 
 import (

@@ -1,4 +1,4 @@
-// Package exchange is the recipe of docs/go/existing-logins.md, which turns old refresh tokens into sessions.
+// Package exchange is the recipe of docs/reference/existing-logins.md, which turns old refresh tokens into sessions.
 package exchange
 
 import (

@@ -320,7 +320,7 @@ func newRig(t *testing.T, kind sqltest.Kind) rig {
 	_, err := r.a.DB.Exec("CREATE TABLE refresh_tokens " + oldTable)
 	check(t, err)
 
-	page, err := os.ReadFile("../../../docs/go/existing-logins.md")
+	page, err := os.ReadFile("../../../docs/reference/existing-logins.md")
 	check(t, err)
 	ddl := regexp.MustCompile("-- " + name + "\n[^;]+").Find(page)
 	_, err = r.a.DB.Exec(string(ddl))

@@ -59,7 +59,7 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// nodeRights are those that docs/deploy/nats.md lists for the cluster "test".
+// nodeRights are those that docs/server/jetstream.md lists for the cluster "test".
 func nodeRights() *server.Permissions {
 	allow := []string{"$JS.API.INFO"}
 	for _, bucket := range []string{"rescind-onetime-test-0", "rescind-onetime-test-1"} {

@@ -55,7 +55,7 @@ func waitsFor(t testing.TB, cfg Config) error {
 	return why
 }
 
-// nodeRights are those that docs/deploy/nats.md lists.
+// nodeRights are those that docs/server/jetstream.md lists.
 func nodeRights() *server.Permissions {
 	const stream = "rescind-log-test"
 	return &server.Permissions{

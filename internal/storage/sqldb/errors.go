@@ -34,8 +34,8 @@ const (
 	errSplit    Unfit = "reads and writes reach different database servers, so reads miss logouts; make the proxy send " +
 		"all statements on the tables rescind_* to the primary, or give Rescind a pool of its own that connects there"
 	ErrRights Unfit = "the database role may not create or use the tables rescind_*; " +
-		"run the DDL in docs/deploy/database.md, and give the role the rights listed there"
-	errTables Unfit = "the tables rescind_* differ from the DDL in docs/deploy/database.md; " +
+		"run the DDL in docs/library/database.md, and give the role the rights listed there"
+	errTables Unfit = "the tables rescind_* differ from the DDL in docs/library/database.md; " +
 		"unless a restore is running, correct their columns and keys"
 	errClosed Unfit = "the application has closed the database's pool; close the guard or the node first"
 	errPacket Unfit = "a row exceeds the server's max_allowed_packet; raise that setting to at least 1 MiB"
@@ -50,7 +50,7 @@ var (
 	errBroken   = errors.New("the connection to the database is broken")
 	errNoQuorum = errors.New("the Galera node has no quorum, or is still joining its cluster")
 	errRefused  = errors.New("the server does not accept the statement")
-	errPooler   = errors.New("a connection pooler breaks the driver's prepared statements; see docs/deploy/database.md")
+	errPooler   = errors.New("a connection pooler breaks the driver's prepared statements; see docs/library/database.md")
 )
 
 // isWrongServer reports whether a connection works, but a new one may lead to a better server.

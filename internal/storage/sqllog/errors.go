@@ -10,7 +10,7 @@ import (
 
 const (
 	errNotReadBack = sqldb.Unfit("this replica cannot read the row that it has written; send all statements to one " +
-		"primary, and give the role the rights listed in docs/deploy/database.md")
+		"primary, and give the role the rights listed in docs/library/database.md")
 
 	errOtherKey = sqldb.Unfit("the database holds the revocations of a cluster with this name and another key; use " +
 		"the key of its other replicas, or none if they have none. Another application, or one whose key is lost, needs " +

@@ -42,7 +42,7 @@ func (l *Log) warnOfPublications(ctx context.Context) {
 		l.cfg.Logger.Warn("a publication includes the tables rescind_*, with a stored cluster key; a subscriber that "+
 			"lacks one of them stops receiving all rows, the application's too. If you have not done so, create the "+
 			"tables at each subscriber, with rescind_sessions if you use sessions, and run ALTER SUBSCRIPTION ... "+
-			"REFRESH PUBLICATION there; see docs/deploy/topologies.md", "publication", names)
+			"REFRESH PUBLICATION there; see docs/reference/topologies.md", "publication", names)
 	}
 }
 

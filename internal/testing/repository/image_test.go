@@ -50,11 +50,11 @@ func TestComposeRunsTheRecommendedNATS(t *testing.T) {
 		}
 		return found
 	}
-	want := find("docs/deploy/nats.md", `use\s(\d+\.\d+\.\d+)\sor\slater`)[0][1]
+	want := find("docs/server/jetstream.md", `use\s(\d+\.\d+\.\d+)\sor\slater`)[0][1]
 	for _, path := range []string{"docker-compose.cluster.yml", "deploy/regions/docker-compose.yml", ".ci/images"} {
 		for _, image := range find(path, `nats:([\d.]+)-alpine`) {
 			if image[1] != want {
-				t.Errorf("%s names %s, but docs/deploy/nats.md asks for %s", path, image[0], want)
+				t.Errorf("%s names %s, but docs/server/jetstream.md asks for %s", path, image[0], want)
 			}
 		}
 	}

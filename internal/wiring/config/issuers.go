@@ -53,7 +53,7 @@ var issuerFields = []field[Issuer]{
 			"jwks-file or hs256-secret-file"),
 	in("preset", func(i *Issuer) any { return &i.Preset },
 		"library or provider that mints the tokens, such as laravel, simplejwt or cognito; it fills in the fields that "+
-			"you do not write out; docs/tokens/frameworks.md lists the presets"),
+			"you do not write out; docs/reference/frameworks.md lists the presets"),
 	in("audience", func(i *Issuer) any { return &i.Audience },
 		"accepted audiences: a token's aud claim must contain one of them; if unset, any audience is accepted"),
 	in("logout-audience", func(i *Issuer) any { return &i.LogoutAudience },

@@ -144,7 +144,7 @@ func (t *target) checkSuccessor(next *target) error {
 		return errors.New("the URL looks cut off" + cure)
 	case next.isPostgres != t.isPostgres, next.url.Database != t.url.Database:
 		return errors.New("the URL names another database, which may lack logouts that only running nodes hold; " +
-			"before you restart the node to apply it, follow docs/operate/restore-database.md")
+			"before you restart the node to apply it, follow docs/library/restore-database.md")
 	case next.tls.protection() < t.tls.protection():
 		return errors.New("the URL asks less of TLS than the previous one" + cure)
 	}

@@ -15,7 +15,7 @@ lookup finds nothing under "helm template", and "helm rollback" renders nothing,
 {{- $newMember := dict "namespace" $namespace "pod" $newPod "config" (include "rescind.config" $ | fromYaml) }}
 {{- $old := include "rescind.listPlace" $oldMember | fromYaml }}
 {{- $new := include "rescind.listPlace" $newMember | fromYaml }}
-{{- $cure := "See 'What an upgrade cannot change' in docs/deploy/kubernetes.md." }}
+{{- $cure := "See 'What an upgrade cannot change' in docs/server/kubernetes.md." }}
 
 {{- /* Members with a database fetch a list only from members in memory. Between a StatefulSet and a Deployment there
 is no rolling update, so all old pods stop at once. A StatefulSet also stops its only pod before it starts the next. */}}
