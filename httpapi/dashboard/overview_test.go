@@ -55,3 +55,45 @@ func TestOverviewOfARelay(t *testing.T) {
 		}
 	}
 }
+
+// overviewWith returns the overview of a node whose status has been changed.
+func overviewWith(t *testing.T, change func(*engine.Status)) string {
+	t.Helper()
+	n := newFakeNode()
+	n.change(change)
+	return strings.Join(newDashboard(t, n, t.Context()).render(time.Now()), "\n")
+}
+
+func TestOverviewShowsNoClockOffsetWithinItsError(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		offset, margin time.Duration
+		want           string
+	}{
+		{offset: 0, margin: 0, want: "none found"},
+		{offset: 64 * ms, margin: 65 * ms, want: "none found"},
+		{offset: -65 * ms, margin: 65 * ms, want: "none found"},
+		{offset: 66 * ms, margin: 65 * ms, want: "66 ms ± 65 ms"},
+		{offset: -200 * ms, margin: 65 * ms, want: "-200 ms ± 65 ms"},
+	} {
+		page := overviewWith(t, func(st *engine.Status) {
+			st.Members = []engine.Member{{Name: "b", ClockSkew: c.offset, ClockSkewError: c.margin}}
+		})
+		if !strings.Contains(page, `"Clock ahead by" class="number">`+c.want+"<") {
+			t.Errorf("the overview does not show %v ± %v as %q", c.offset, c.margin, c.want)
+		}
+	}
+}
+
+func TestOverviewGivesTrafficItsUnits(t *testing.T) {
+	page := overviewWith(t, func(st *engine.Status) {
+		st.Transports = []engine.TransportStatus{
+			{Name: "gossip", Sent: 1161, SentBytes: 1536, Received: 1, ReceivedBytes: 90},
+		}
+	})
+	for _, want := range []string{">1\u00a0161 messages (1.5 KiB)<", ">1 message (90 B)<"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the overview does not say %q", want)
+		}
+	}
+}

@@ -50,6 +50,23 @@ func showBytes[T ~int | ~uint64](n T) string {
 	return strconv.FormatFloat(math.Round(10*v)/10, 'g', -1, 64) + " " + unit
 }
 
+// showTraffic writes a number of messages and their size, each with its unit.
+func showTraffic(messages, bytes uint64) string {
+	unit := "messages"
+	if messages == 1 {
+		unit = "message"
+	}
+	return showCount(messages) + " " + unit + " (" + showBytes(bytes) + ")"
+}
+
+// showOffset writes the offset of a clock. An offset within the margin of its measurement may as well be zero.
+func showOffset(offset, margin time.Duration) string {
+	if offset.Abs() <= margin {
+		return "none found"
+	}
+	return telemetry.FormatDuration(offset) + " ± " + telemetry.FormatDuration(margin)
+}
+
 func showTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
 func showClock(t time.Time) string { return t.UTC().Format("15:04:05.000") }

@@ -22,8 +22,9 @@ const (
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"duration": telemetry.FormatDuration,
-	"bytes":    showBytes[uint64],
 	"count":    showCount[uint64],
+	"traffic":  showTraffic,
+	"offset":   showOffset,
 	"time":     showTime,
 	"clock":    showClock,
 	"millis":   func(m rescind.Millis) string { return showTime(m.Time()) },
