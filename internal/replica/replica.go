@@ -33,7 +33,7 @@ type Config struct {
 
 	// Ready reports whether the set is loaded and the clock is not known to be wrong.
 	// Staleness bounds how far the set may be behind. Check calls both, so neither may
-	// block or allocate, except that a node with a database waits briefly after a freeze.
+	// block or allocate, except that a node with a lease waits briefly if that lease is overdue.
 	Ready     func() bool
 	Staleness func() (bound time.Duration, known bool)
 
@@ -102,6 +102,9 @@ func New(cfg Config) *Replica {
 
 // Check answers for a verified token. A token that is known to be revoked is Revoked even
 // while the node is not ready or is stale. Check does no I/O, takes no lock and does not allocate.
+//
+// Check waits in one case: if the lease of a member with a database, or of a follower, is overdue, Config.Ready or
+// Config.Leased waits for the next one. Package freshness limits that wait.
 func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
 	// Readiness, the start time and staleness are read before the set. The set only grows, so at the lookup it holds
 	// every record that those values promise. In the other order, the node could catch up between the two reads and
