@@ -36,4 +36,5 @@ generate:
 	go test ./httpapi/diagnosis -run '^TestReferencePage$$' -update-reference
 	go test ./httpapi/feed -run '^TestTokenVectors$$' -update-vectors
 	page=$$(.ci/packaging/licences) && printf '%s\n' "$$page" >docs/reference/licences.md
-	go test ./internal/testing/manual -run '^Test(FrameworksPage|HTTPPage|ProblemsPage|Runbooks|PerformancePage)' -update-reference
+	go test ./internal/testing/manual -run '^Test(FrameworksPage|HTTPPage|ProblemsPage|Runbooks|PerformancePage)' \
+		-update-reference

@@ -56,9 +56,10 @@ type Config struct {
 	SharedLog *SharedLog
 
 	// SQL stores the revocations in a PostgreSQL, MySQL or MariaDB database that all members share; see
-	// docs/library/database.md. It needs Key, and cannot be combined with another store, Members or OneTime. The database
-	// decides strict one-time tokens, and the members find each other through it if Gossip is set. An empty Gossip.Bind
-	// then means port 7946, or any free port if that one is taken. The node never closes or reconfigures the pool.
+	// docs/library/database.md. It needs Key, and cannot be combined with another store, Members or OneTime. The
+	// database decides strict one-time tokens, and the members find each other through it if Gossip is set. An empty
+	// Gossip.Bind then means port 7946, or any free port if that one is taken. The node never closes or reconfigures
+	// the pool.
 	//
 	// Without seeds or NATS, the node ignores nodes that are not registered in this database. If Cluster is empty, it
 	// founds no list beside another one. Unlike auto.Open, it records no settings for the commands with --database.
@@ -87,7 +88,7 @@ type Config struct {
 	//
 	// The timeout does not apply once the node has reached a peer: the node then stays unready until it has
 	// synchronised. While a seed fails, replicas in memory may be running behind it, so the node can wait longer; see
-	// docs/library/changes.md.
+	// docs/reference/store-changes.md.
 	//
 	// A node whose data directory is empty or was never fully synchronised may lack revocations, so the timeout alone
 	// does not make it ready. Without a peer, such a node becomes ready only if the transports confirm that no other

@@ -122,8 +122,8 @@ func (r *recordsRig) introspectWithAssertion(id string) *httptest.ResponseRecord
 		"client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer")
 }
 
-// TestRecordsThatAClientCanAdd checks the table of that name in docs/reference/bounds.md. It repeats each request with
-// new tokens or messages of one user, and counts the records.
+// TestRecordsThatAClientCanAdd checks the section of that name in docs/reference/bounds.md. It repeats each request
+// with new tokens or messages of one user, and counts the records.
 func TestRecordsThatAClientCanAdd(t *testing.T) {
 	t.Parallel()
 	const rounds = 5

@@ -20,7 +20,7 @@ import (
 
 var orders = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 
-// TestOrders is the example that docs/library/guard.md refers to.
+// TestOrders is the example that docs/server/go-nodes.md refers to.
 func TestOrders(t *testing.T) {
 	kit := rescindtest.New(t)
 	api := token.Middleware(kit.Verifier, token.RequireScope("orders"))(orders)

@@ -21,7 +21,8 @@ func (v *Verifier) predatedError(t *Verified) error {
 		if seen := &t.issuer.seen.predated; !seen.Load() && !seen.Swap(true) {
 			v.config.Logger.Warn("refused a token that is older than the revocation list: after a total restart, or a "+
 				"first deployment without RESCIND_STORE_EMPTY_UNTIL, all users must log in again, and earlier suspensions "+
-				"are forgotten; keep one replica running, or add a store (docs/library/changes.md)", "iss", t.Token.Issuer)
+				"are forgotten; keep one replica running, or add a store (docs/library/in-memory.md)",
+				"iss", t.Token.Issuer)
 		}
 		return errPredated
 	}

@@ -11,7 +11,8 @@ tutorials() { # [NAME]
     .ci/step tutorial_containers || { [ $? = 75 ] && without=TestTutorials/compose; } || return 1
   fi
   PATH=$CI_TEMP/compose-v1:$PATH
-  go test ./internal/testing/manual -v -count=1 -timeout 1h -run "TestTutorials/$only" -skip "$without" -tutorials | tee "$out"
+  go test ./internal/testing/manual -v -count=1 -timeout 1h -run "TestTutorials/$only" \
+    -skip "$without" -tutorials | tee "$out"
   [ -z "$without" ] || skip "the Compose tutorial did not run: $(cat "$CI_WHY")"
   ! grep -q -- '--- SKIP' "$out" || skip "a port that a tutorial needs is taken"
 }

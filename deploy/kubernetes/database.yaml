@@ -1,6 +1,6 @@
 # The API of examples/replicas, as replicas that keep their logouts in PostgreSQL, MySQL or MariaDB. They find each
 # other in that database, and need no cluster key. Without a database, use replicas.yaml. To move pods of that file to a
-# database, follow docs/server/kubernetes.md: pods of this file would not find them, and would lack their logouts.
+# database, follow docs/library/deploy.md: pods of this file would not find them, and would lack their logouts.
 #
 # Set the image, and create the Secret first:
 #

@@ -26,8 +26,8 @@ const (
 	spareHost = fleetSize
 )
 
-// documentedDrivers holds every driver that docs/library/database.md names, with its server. They differ in what they do
-// when a context ends during a statement, and when database/sql discards a connection after driver.ErrBadConn:
+// documentedDrivers holds every driver that docs/library/database.md names, with its server. They differ in what they
+// do when a context ends during a statement, and when database/sql discards a connection after driver.ErrBadConn:
 //
 //	driver   a cancelled context                                       a discarded connection
 //	pgx      ends the call; the socket is drained for up to 15 s more  is closed

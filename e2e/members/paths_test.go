@@ -67,7 +67,7 @@ var pathCases = []pathCase{
 const pathRecords = 3000
 
 // TestPaths injects network faults between two nodes. A joining node that becomes ready holds everything, never
-// understates its staleness, and reports which traffic is blocked. docs/library/troubleshooting.md summarises the
+// understates its staleness, and reports which traffic is blocked. docs/server/operate.md summarises the
 // cases.
 func TestPaths(t *testing.T) {
 	site.OnlyLong(t)

@@ -14,7 +14,7 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-// These tests follow docs/server/keys.md, leaks.md and backup.md, with one follower of each kind attached.
+// These tests follow the manual's procedures for keys, leaks and backups, with one follower of each kind attached.
 
 // newFollowers returns one follower of each kind.
 func (s *shop) newFollowers(parents ...*service) []*service {

@@ -9,7 +9,7 @@
 // These are the tests:
 //
 //	TestSickLoginReplica      one replica hangs, loses its packets or its database, or is killed
-//	TestKeyRotation           the cluster key changes, as docs/server/keys.md describes
+//	TestKeyRotation           the cluster key changes, as docs/library/changes.md describes
 //	TestStrictRollingRestart  both replicas restart in turn, and no strict check gets 503
 //	TestRandomFaults          no logged-out token passes a strict check, whatever fails
 //	TestSoak                  memory, goroutines, files, connections and rows stay flat

@@ -29,7 +29,7 @@ func TestKeyRotation(t *testing.T) {
 	})
 }
 
-// rotateKey follows docs/server/keys.md. It then demands that a follower with the old key cannot start.
+// rotateKey follows docs/library/changes.md. It then demands that a follower with the old key cannot start.
 func rotateKey(s *shop, users *traffic) {
 	dir := filepath.Join(s.T.TempDir(), "keys")
 	read := func(file string) string { return fixtures.ReadText(s.T, filepath.Join(dir, file)) }

@@ -12,9 +12,9 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-// TestRemovingRescind follows the section "Remove Rescind" of docs/library/add-logout.md.
+// TestRemovingRescind follows the section "Remove Rescind" of docs/library/changes.md.
 func TestRemovingRescind(t *testing.T) {
-	page := must(os.ReadFile("../../docs/library/add-logout.md"))(t)
+	page := must(os.ReadFile("../../docs/library/changes.md"))(t)
 	drop := regexp.MustCompile(`DROP TABLE[^;]*;`).FindString(string(page))
 
 	// passes is the application's check after the removal.

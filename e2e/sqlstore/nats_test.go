@@ -30,7 +30,7 @@ var (
 	natsPrograms = map[string]program{"alone": withOnlyNATS, "beside gossip": besideGossip}
 )
 
-// natsServer is a NATS server whose one user has only the permissions that docs/server/jetstream.md gives the transport.
+// natsServer is a NATS server whose one user has only the permissions that docs/library/nats.md gives the transport.
 type natsServer struct{ addr string }
 
 func startNATS(t *testing.T) natsServer {

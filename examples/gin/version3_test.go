@@ -33,8 +33,9 @@ func checkLogin(ctx context.Context, g *guard.Guard, refreshToken string, login 
 	})
 }
 
-// TestAdviceForVersion3 tests the two functions that docs/library/web-frameworks.md gives for gin-jwt 3. The module does not
-// require that version. TokenGenerator of version 2 mints as its refresh does: it passes the login to PayloadFunc.
+// TestAdviceForVersion3 tests the two functions that docs/library/web-frameworks.md gives for gin-jwt 3. The module
+// does not require that version. TokenGenerator of version 2 mints as its refresh does: it passes the login to
+// PayloadFunc.
 func TestAdviceForVersion3(t *testing.T) {
 	const day = 24 * time.Hour
 	logouts := map[string]func(ctx context.Context, g *guard.Guard, access string) error{

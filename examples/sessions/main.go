@@ -1,6 +1,6 @@
 // Command sessions is a web application with a login form and the page "Your devices". It shows package
-// rescind/guard/sessions, which docs/library/sessions.md explains. The user ada is an admin, and can change the role of bob.
-// Run it from the top of the repository with "go run -C examples ./sessions", and these variables:
+// rescind/guard/sessions, which docs/library/sessions.md explains. The user ada is an admin, and can change the role of
+// bob. Run it from the top of the repository with "go run -C examples ./sessions", and these variables:
 //
 //	DATABASE_URL  a postgres:// database
 //	JWT_SECRET    the secret that signs tokens: at least 32 bytes, and the same on all replicas

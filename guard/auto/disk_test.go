@@ -129,7 +129,7 @@ func refreshToken() string {
 func refreshAcrossRestarts(t *testing.T, cfg guard.Config) {
 	const (
 		pace              = 200 * time.Millisecond
-		maxSessionRecords = 12 // docs/library/add-logout.md says that a session takes no more at any pace.
+		maxSessionRecords = 12 // By docs/reference/scale.md, a session takes no more at any pace.
 	)
 	dir := t.TempDir()
 	tokens := []string{refreshToken()}

@@ -33,7 +33,8 @@ var (
 // the user.
 //
 // The error matches token.ErrMalformed if refreshToken lacks the form of this package's tokens, as a JWT does. Such a
-// call changes nothing, so the application can then try it as a token of its own; see docs/reference/existing-logins.md.
+// call changes nothing, so the application can then try it as a token of its own; see
+// docs/reference/existing-logins.md.
 //
 // token.Status gives 401 only if the client must log in again. After any other error, the client can retry. That
 // includes the error of ctx, which Refresh returns unwrapped.

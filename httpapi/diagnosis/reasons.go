@@ -218,7 +218,7 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 		severity: Warning,
 		when:     "This follower gets no lease from its parent in time.",
 		meaning:  "A token may pass just after its logout. Strict checks wait for up to 1.1 s, and then get 503.",
-		do:       "Check the parent's database, its load and the network. See docs/library/followers.md.",
+		do:       "Check the parent's database, its load and the network. See docs/library/operate-followers.md.",
 	},
 	engine.ReasonNamesDiffer: {
 		severity: Critical,
@@ -261,7 +261,7 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 		severity: Warning,
 		when:     "A client that is not a member is writing to the JetStream stream, or a database row is unreadable.",
 		meaning:  "The nodes skip those messages, but they take up space in the stream.",
-		do:       "The log lists the subjects or rows. Allow only Rescind nodes to write them; see docs/server/jetstream.md.",
+		do:       "The log lists the subjects or rows. Let only Rescind nodes write them; see docs/server/jetstream.md.",
 	},
 	engine.ReasonNoList: {
 		severity: Critical,
@@ -303,7 +303,7 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 			"session. With named members, or across releases, even logouts do not cross between the two.",
 		do: "Make other services followers. " +
 			"Upgrade before you change store.kind, and name the members only when no replica in memory is " +
-			"left. See docs/library/changes.md.",
+			"left. See docs/reference/store-changes.md.",
 	},
 }
 

@@ -97,7 +97,7 @@ func (r *registeredOnly) noteRefusal(sender gossip.Origin) {
 		if telemetry.ShouldLog(r.reports) {
 			r.log.Warn("ignoring a node that has the cluster key, but is not registered in this database; if it runs on "+
 				"a copy of the database, nothing needs to be done; if it has another store and belongs here, give this replica "+
-				"seeds, and the same key as \"Move to a given key\" in docs/library/operate-database.md describes",
+				"seeds, and the same key as \"Move to a given key\" in docs/library/database.md describes",
 				"origin", sender, "so_far", r.reports)
 		}
 	}

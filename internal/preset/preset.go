@@ -1,9 +1,9 @@
 // Package preset describes the tokens that common JWT libraries and identity providers mint by default.
 //
 // One table has a row for each of them. Package token fills in a TrustedIssuer from a row, the command
-// "rescind issuers suggest" recognizes a row's tokens, and docs/reference/frameworks.md is generated from the table. A new
-// row also needs samples of its tokens in internal/testing/fixtures, with which the tests check what the row promises.
-// The preset lexik is an example.
+// "rescind issuers suggest" recognizes a row's tokens, and docs/reference/frameworks.md is generated from the table. A
+// new row also needs samples of its tokens in internal/testing/fixtures, with which the tests check what the row
+// promises. The preset lexik is an example.
 //
 // # Adding a preset
 //

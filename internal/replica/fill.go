@@ -29,6 +29,6 @@ func (r *Replica) WarnOfFill(log *slog.Logger, free int) {
 		r.sweeper.warnedOfFill = true
 		log.Warn("the revocation list is two thirds full; a full list refuses logouts; raise revocations.max "+
 			"(RESCIND_REVOCATIONS_MAX) and the memory limit on every node, or shorten the tokens' lifetime; see "+
-			"docs/reference/scale.md", "records", held, "free", free)
+			"docs/library/limits.md", "records", held, "free", free)
 	}
 }

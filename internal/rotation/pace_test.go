@@ -244,7 +244,7 @@ func TestQuickClientsStayDuringARollout(t *testing.T) {
 		old := pick(w, thisRelease, release06, release06, release05)
 		w.setAll(old)
 		if old == release06 && w.dating == undeclaredIat && w.skew() > grace {
-			w.agreeOnTime() // docs/reference/upgrade-older.md asks for IssuedAtOffset before this rollout.
+			w.agreeOnTime() // docs/reference/upgrade.md asks for IssuedAtOffset before this rollout.
 		}
 		slowest := pick(w, time.Second, 15*time.Second, 45*time.Second, 2*time.Minute)
 

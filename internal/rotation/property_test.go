@@ -41,7 +41,7 @@ func TestHonestClientsStayAndReplaysAreCaught(t *testing.T) {
 	})
 }
 
-// These are the replays that docs/library/add-logout.md says RetryUntilUsed misses during a rollout from 0.5.
+// These are the replays that docs/reference/upgrade.md says RetryUntilUsed misses during a rollout from 0.5.
 func TestTheReplaysThatARolloutHides(t *testing.T) {
 	w := newWorld(t, 1, freshIat)
 	w.retry = true

@@ -327,7 +327,7 @@ func (w *world) sinceUse(r *replica, t *Token) time.Duration {
 	return w.clock(r).Time().Sub(w.history[t].firstUse.Time())
 }
 
-// mayBeRepeated reports whether docs/library/add-logout.md lets a retired token pass at r.
+// mayBeRepeated reports whether docs/reference/session-rules.md lets a retired token pass at r.
 func (w *world) mayBeRepeated(r *replica, t *Token) bool {
 	if !w.retry {
 		return w.sinceUse(r, t) <= grace

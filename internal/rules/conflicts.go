@@ -67,7 +67,7 @@ func (m Member) Conflicts() []Conflict {
 				"their RESCIND_CLUSTER_KEY or cluster.key-file until the rollout has ended, or their logouts are lost; the " +
 				"database's list needs that key afterwards too. Otherwise remove it: the replicas find each other in the " +
 				"database, and nats.url needs no key. To keep it with a stored key, follow \"Move to a given key\" in " +
-				"docs/library/operate-database.md",
+				"docs/library/database.md",
 			"Config.SQL needs Config.Key, which encrypts the rows; keep the key of any earlier replicas, or their logouts " +
 				"are lost; for a new list, use 32 random bytes, or LoadKey"},
 		{m.SQL && named, "cluster.members", "remove it: with a database, the members register there",

@@ -63,7 +63,7 @@ type RemoteConfig struct {
 // NewRemote returns a Remote that fetches its keys from rawURL once it is started.
 func NewRemote(rawURL string, c RemoteConfig) (*Remote, error) {
 	if err := netpolicy.CheckURL(rawURL); err != nil {
-		return nil, fmt.Errorf("%w; without https, give this service the public key itself, as docs/library/followers.md "+
+		return nil, fmt.Errorf("%w; without https, give this service the public key itself, as docs/library/guard.md "+
 			"shows", err)
 	}
 	r := &Remote{

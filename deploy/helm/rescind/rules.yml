@@ -87,7 +87,8 @@ groups:
             - With a database: restart nothing, and fix the database. The running replicas hold logouts that it lacks,
             and a new replica would stay unready. See docs/library/database-outage.md.
 
-            - With JetStream: restart nothing, and fix the NATS servers. See docs/server/jetstream.md#when-the-stream-fails.
+            - With JetStream: restart nothing, and fix the NATS servers. See
+              docs/server/jetstream.md#when-the-stream-fails.
 
             - With disks: take the node out of the load balancer, and repair its disk.
 
@@ -135,7 +136,7 @@ groups:
             For most of the last minutes, a member with a database or one of its followers has had no lease. It may
             accept a token after its logout has returned, or answers 503 if `checks.on-stale` is `strict`. Its log gives
             the reason. The alert ignores followers of a relay or of a member without a database, unless they had a
-            parent with a database within the last day. See docs/library/next-request.md.
+            parent with a database within the last day. See docs/library/guarantees.md.
           do: >-
             Look at the members first, because their followers depend on them.
 
@@ -163,7 +164,7 @@ groups:
             A restart does not help.
 
             - With a database: check its load, and whether the application exhausts the pool. See
-            docs/library/operate-database.md#a-pool-for-rescind-alone.
+            docs/library/database.md#a-pool-for-rescind-alone.
 
             - With JetStream: check the disks of the NATS servers, and the network to them.
 
@@ -219,7 +220,7 @@ groups:
           summary: "Logouts in {{ $labels.job }} wait for replicas that do not acknowledge them"
           description: >-
             Logouts take 400 ms with a database, and 250 ms in memory. The log names a replica that does not answer. See
-            docs/library/next-request.md#slow-logouts.
+            docs/library/troubleshooting.md#a-logout-takes-400-ms.
           do: >-
             Open the gossip port between the replicas for TCP and UDP, correct `gossip.advertise`, or give all replicas
             a common transport.
@@ -329,7 +330,7 @@ groups:
             Logouts travel only by gossip or the database, if the node has one of them.
           do: >-
             `rescind status` shows the error. Replace the credentials file or the certificate, which the node reads at
-            the next attempt. See docs/server/jetstream.md#log-in.
+            the next attempt. See docs/library/nats.md#log-in.
           runbook_url: docs/runbooks.md#rescindtransportrefused
       - alert: RescindReconnects
         expr: 'increase(rescind_transport_reconnects_total[15m]) > 5'
@@ -354,7 +355,7 @@ groups:
             misses the cluster's logouts.
           do: >-
             Correct the sender's key and cluster name, finish the key rotation, or firewall the port. See
-            docs/server/keys.md.
+            docs/library/changes.md#change-the-cluster-key.
 
             - With a database: never change `RESCIND_CLUSTER_NAME` of a running application, because that gives up its
             logouts.
@@ -387,7 +388,7 @@ groups:
           description: >-
             The revocation list is more than 80% full. At the limit, new revocations are refused, and none is evicted.
             The audit log shows who revokes. One-time tokens are refused earlier. See
-            docs/library/limits.md#auxiliary-records.
+            docs/reference/bounds.md#auxiliary-records.
           do: >-
             Stop an abusive caller, or raise `revocations.max` or `memory.limit` on every node. A Go replica derives its
             default from the container's memory limit. Otherwise, capacity returns only as revocations expire. Never
@@ -462,7 +463,7 @@ groups:
 
             Roll back in any other case, and rotate the secret with `guard.Config.OtherSecrets`. See
             docs/library/changes.md#rotate-the-secret. If two applications share one database, give each its own list.
-            See docs/library/operate-database.md#one-list-for-each-application.
+            See docs/library/database.md#one-list-for-each-application.
           runbook_url: docs/runbooks.md#rescindsecretsdiffer
       - alert: RescindLifetimesDiffer
         expr: 'rescind_token_settings_differ{setting="lifetime"} == 1'
@@ -675,7 +676,7 @@ groups:
             401, and suspensions are forgotten. A first deployment without `store.empty-until` fires this alert too.
           do: >-
             Restore a backup or repeat the suspensions. Users log in again. Then find out why all replicas stopped at
-            once. See docs/library/changes.md#recover-from-a-total-restart.
+            once. See docs/library/in-memory.md#recover-from-a-total-restart.
           runbook_url: docs/runbooks.md#rescindtotalrestart
       - alert: RescindLogoutsUndone
         # A replica that is ready without having asked for a snapshot has started its list itself.

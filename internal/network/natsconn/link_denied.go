@@ -22,7 +22,7 @@ type DeniedError struct {
 
 func (e *DeniedError) Error() string {
 	return fmt.Sprintf("the NATS user of this node may not %s to %s; grant it that, "+
-		"see docs/server/jetstream.md", e.Verb, e.Subject)
+		"see docs/library/nats.md, or docs/server/jetstream.md", e.Verb, e.Subject)
 }
 
 var deniedRe = regexp.MustCompile(`(?i)permissions violation for (publish|subscription) to "([^"]+)"`)

@@ -163,7 +163,7 @@ func (p *connections) isExhausted() bool {
 
 // noConnection returns the error for a call that has got no connection in time.
 func (p *connections) noConnection() error {
-	const cure = "give Rescind a small pool of its own, as docs/library/operate-database.md shows"
+	const cure = "give Rescind a small pool of its own, as docs/library/database.md shows"
 	if p.isExhausted() {
 		return fmt.Errorf("%w: all %d connections of the pool are in use; %s",
 			ErrNoAnswer, p.db.Stats().MaxOpenConnections, cure)

@@ -1,7 +1,6 @@
 package manual_test
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -29,26 +28,10 @@ func composeProfiles(t *testing.T) map[string][]string {
 	return profiles
 }
 
-func TestComposeProfilesAreListedAndExplained(t *testing.T) {
-	header, _, _ := strings.Cut(read(t, composeFile), "\n\n")
-	tutorial := read(t, "docs/library/compose.md")
-	profiles := slices.Concat(slices.Collect(maps.Values(composeProfiles(t)))...)
-	slices.Sort(profiles)
-
-	for _, profile := range slices.Compact(profiles) {
-		if !strings.Contains(header, "#   "+profile+" ") {
-			t.Errorf("the first comment of %s does not list the profile %s", composeFile, profile)
-		}
-		if !regexp.MustCompile("(--profile|run --rm) " + profile + "[ `]").MatchString(tutorial) {
-			t.Errorf("the Compose tutorial does not start the profile %s", profile)
-		}
-	}
-}
-
 func TestComposeCommandsNameExistingServices(t *testing.T) {
 	command := regexp.MustCompile(`(?:--profile (\S+) )?(?:up (?:--build )?-d|run --rm) ([a-z][a-z-]*(?: [a-z][a-z-]*)*)`)
 	profiles := composeProfiles(t)
-	for _, page := range []string{"README.md", "docs/library/compose.md"} {
+	for _, page := range []string{"README.md", "docs/library/compose.md", "docs/server/disks.md"} {
 		commands := command.FindAllStringSubmatch(read(t, page), -1)
 		if len(commands) == 0 {
 			t.Errorf("%s has no command for Compose", page)

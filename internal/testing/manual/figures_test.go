@@ -34,11 +34,7 @@ const (
 //	{NAME/DIVISOR}  the same in a larger unit
 //	{NAME@RATE}     a p99 whose run does not count its calls, and made RATE of them a second
 //	{runs}          links to the runs that have supplied figures since the last {runs}, with their processors' makers
-//	{given TEXT}    TEXT, which must be an input of the measurement, such as a rate, and not a result
-var (
-	placeholder = regexp.MustCompile(`\{([\w.]+)(?:/(\d+))?(?:@(\d+))?\}`)
-	givenInput  = regexp.MustCompile(`\{given ([^{}]+)\}`)
-)
+var placeholder = regexp.MustCompile(`\{([\w.]+)(?:/(\d+))?(?:@(\d+))?\}`)
 
 var firstWord = regexp.MustCompile(`\w+`)
 
@@ -127,7 +123,7 @@ func (runs savedRuns) fill(template string) (string, error) {
 		links[run.link()] = true
 		return run.format(name, divisor)
 	})
-	return givenInput.ReplaceAllString(page, "$1"), errors.Join(failures...)
+	return page, errors.Join(failures...)
 }
 
 // link returns a link to the run, and the maker of its processor.
@@ -228,7 +224,7 @@ func TestFillFigures(t *testing.T) {
 
 	for template, want := range map[string]string{
 		"{a.ns} {a.ns/1000} {runs}":          "12,300 12.3 [recent.json](../figures/recent.json) on Intel",
-		"{b.p99_ms} at {given 200 a second}": "0.46 at 200 a second",
+		"{b.p99_ms} at 200 a second":         "0.46 at 200 a second",
 		"{wide/1000} {narrow} {rare} {tiny}": "0.86 (0.64–1.9) 100 0 (0–3) 0",
 		"{fleet.p99_ms@1000} {runs}{runs}":   "7 [old.json](../figures/old.json) on AMD",
 	} {

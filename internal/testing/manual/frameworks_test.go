@@ -12,7 +12,7 @@ import (
 
 const frameworksIntroduction = `# Keep the tokens that your framework mints
 
-<!-- made by: go test ./internal/testing/manual -update-reference -->
+<!-- made by: make generate -->
 
 Rescind can log out the tokens that your application issues today. Name your library's preset and its key:
 

@@ -14,7 +14,7 @@ var update = flag.Bool("update-reference", false, "write the generated pages ane
 // checkGenerated compares a page of the reference with what it should say.
 func checkGenerated(t *testing.T, name, title, body string) {
 	t.Helper()
-	const command = "go test ./internal/testing/manual -update-reference"
+	const command = "make generate"
 	want := fmt.Sprintf("# %s\n\n<!-- made by: %s -->\n%s", title, command, body)
 	if *update {
 		if err := os.WriteFile(root+"/docs/reference/"+name, []byte(want), 0o644); err != nil {

@@ -53,12 +53,16 @@ func TestNamedPagesExist(t *testing.T) {
 	}
 }
 
-func TestIndexNamesEveryPage(t *testing.T) {
-	const index = "docs/README.md"
-	listed := slices.Concat([]string{index}, links(t, index))
+func TestIndexesNameEveryPage(t *testing.T) {
+	indexes := []string{"docs/README.md", "docs/library/README.md", "docs/server/README.md"}
+	listed := slices.Clone(indexes)
+	for _, index := range indexes {
+		listed = append(listed, links(t, index)...)
+	}
+
 	for _, page := range files(t, "docs", ".md") {
 		if !slices.Contains(listed, page) {
-			t.Errorf("%s has no link to %s", index, page)
+			t.Errorf("none of %v has a link to %s", indexes, page)
 		}
 	}
 }

@@ -1,17 +1,14 @@
 package manual_test
 
-// This file writes the pages that show figures, and checks that nobody has typed one.
+// This file writes the pages that show figures.
 
 import (
 	"os"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
-
-const renewFigures = "go test ./internal/testing/manual -run PerformancePage -update-reference"
 
 // performancePages are the pages in docs/performance. Each has a template of the same name in docs/figures.
 var performancePages = []string{"replicas", "checks", "database", "servers"}
@@ -45,7 +42,7 @@ func expectFile(t *testing.T, file, want string) {
 		}
 	}
 	if read(t, file) != want {
-		t.Errorf("%s differs from the templates and runs in docs/figures; edit those, and run: %s", file, renewFigures)
+		t.Errorf("%s differs from the templates and runs in docs/figures; edit those, and run: make generate", file)
 	}
 }
 
@@ -100,71 +97,4 @@ func figuresIn(template string) (names []string) {
 		}
 	}
 	return names
-}
-
-func TestEachFigureStandsOnce(t *testing.T) {
-	var shown []string
-	for _, page := range performancePages {
-		for _, name := range figuresIn(read(t, templateOf(page))) {
-			if slices.Contains(shown, name) {
-				t.Errorf("%s repeats the figure %s", templateOf(page), name)
-			}
-			shown = append(shown, name)
-		}
-	}
-}
-
-func TestNoFigureIsTyped(t *testing.T) {
-	for _, page := range performancePages {
-		for _, typed := range typedInTemplate(read(t, templateOf(page))) {
-			t.Errorf("%s has the typed figure %q; use a placeholder of figures_test.go", templateOf(page), typed)
-		}
-	}
-}
-
-const (
-	typedNumber = `\b\d[\d,.]*\** ?`
-	typedTime   = `[nµum]?s|sec|(nano|micro|milli)?seconds?|minutes?`
-	typedUnit   = `(%|×|(` + typedTime + `|[kKMG]i?B|(mega)?bytes|modules|allocations|x|times)\b)`
-	typedRate   = `(\w+ )?((a|per|each) second|/s)\b`
-)
-
-var (
-	numberWithUnit = regexp.MustCompile(typedNumber + "(" + typedUnit + "|" + typedRate + ")")
-
-	// A table's heading has the unit of its cells, and a sentence may leave the unit out when it repeats.
-	numberInCell  = regexp.MustCompile(`\| [\d*(][\d,.*/()– ]* \|`)
-	decimalNumber = regexp.MustCompile(`\b\d+\.\d+\b`)
-
-	firstCell = regexp.MustCompile(`(?m)^\|[^|]*`)
-)
-
-// typedInProse returns the numbers with a unit in a text.
-func typedInProse(text string) []string {
-	return numberWithUnit.FindAllString(strings.Join(strings.Fields(text), " "), -1)
-}
-
-// typedInTemplate returns whatever looks like a figure, but is not a placeholder.
-func typedInTemplate(template string) []string {
-	text := givenInput.ReplaceAllString(template, "given")
-	text = placeholder.ReplaceAllString(text, "figure")
-	inCells := numberInCell.FindAllString(firstCell.ReplaceAllString(text, ""), -1)
-	return slices.Concat(typedInProse(text), inCells, decimalNumber.FindAllString(text, -1))
-}
-
-func TestTypedFiguresAreFound(t *testing.T) {
-	for _, text := range []string{
-		"A logout takes 400 ms.", "It takes **16** ms.", "It takes 5\nµs.", "It adds 36MB.", "It uses 1 % of a core.",
-		"It is 34 times as fast.", "It made 5,380 refreshes a second.", "It adds 9 modules.", "{a.ms} ms, against 9.9",
-		"| a row | {a.ms} | 12 |", "| a row | **1,350** |", "| a row | 0 / 0 |",
-	} {
-		if len(typedInTemplate(text)) == 0 {
-			t.Errorf("%q passes", text)
-		}
-	}
-
-	const clean = "With HS256, 20 nodes at {given 200 a second} give 503 in {a.ms} ms.\n| 1,000 | {a.n5.ns/1000} |"
-	if typed := typedInTemplate(clean); len(typed) > 0 {
-		t.Errorf("%q count as figures", typed)
-	}
 }

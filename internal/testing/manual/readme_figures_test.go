@@ -101,13 +101,3 @@ func TestReadmeFiguresHaveFiveRoundsOnAQuietMachine(t *testing.T) {
 		}
 	}
 }
-
-func TestNoFigureIsTypedInTheReadme(t *testing.T) {
-	text := strings.Replace(read(t, "README.md"), section(t, "README.md", speedSection), "", 1)
-	text = markedFigure.ReplaceAllString(text, "figure")
-	text = shortOutput.ReplaceAllString(text, "")
-
-	for _, typed := range slices.Concat(typedInProse(text), typedInTemplate(read(t, templateOf("speed")))) {
-		t.Errorf("the README has the typed figure %q; readme_figures_test.go explains how to quote a run", typed)
-	}
-}

@@ -16,8 +16,12 @@ func TestReadmeShowsTheExampleService(t *testing.T) {
 	}
 }
 
-// TestTutorialsInTheGoGuide pastes the commands of "Follow a cluster".
-func TestTutorialsInTheGoGuide(t *testing.T) {
+// TestTutorialsWithinPages pastes the commands of single sections.
+func TestTutorialsWithinPages(t *testing.T) {
+	t.Run("in-memory", func(t *testing.T) {
+		text := section(t, "docs/library/in-memory.md", "Try it")
+		tryOut(t, tutorialPort.FindAllString(text, -1), stepsOf(t, text))
+	})
 	t.Run("followers", func(t *testing.T) {
 		steps := stepsOf(t, section(t, "docs/server/go-nodes.md", "Follow a cluster"))
 		tryOut(t, []string{"7947", "8080", "8081", "8082", "9001"}, steps)

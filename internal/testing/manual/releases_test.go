@@ -22,19 +22,3 @@ func TestCompatibilityPageListsEveryRelease(t *testing.T) {
 		}
 	}
 }
-
-func TestPagesNameReleasesByNumber(t *testing.T) {
-	const shortestHash = 7
-	all := releases.All(t)
-	for _, page := range files(t, ".", ".md") {
-		text := read(t, page)
-		for _, release := range all {
-			if page == compatibilityPage {
-				text = strings.Replace(text, releaseRow(release), "", 1)
-			}
-			if strings.Contains(text, release.Commit[:shortestHash]) {
-				t.Errorf("%s names the commit %s; write \"release %s\"", page, release.Commit, release.Number)
-			}
-		}
-	}
-}

@@ -17,16 +17,16 @@ const alertRules = "deploy/helm/rescind/rules.yml"
 // runbooksIntroduction has apostrophes in place of backquotes, which a raw string cannot hold.
 const runbooksIntroduction = `# Runbooks
 
-<!-- made from deploy/observe/rules.yml by: go test ./internal/testing/manual -update-reference -->
+<!-- made from deploy/observe/rules.yml by: make generate -->
 
 Each [alert](../deploy/observe/rules.yml) has a section here. These incidents have pages of their own:
 
 - [The database is down](library/database-outage.md). **Restart nothing, and fix the database.**
-- [The database must be restored](library/restore-database.md). Read that page first, because a restore can undo logouts.
+- [The database must be restored](library/restore-database.md). Read that first, because a restore can undo logouts.
 - [A secret, a key or a dump has leaked, or the cluster key is lost](library/leaks.md).
 
 Start with the log, and with 'rescind status', which names the store. A Go replica needs
-[an admin port](library/changes.md#look-at-a-replica) for that command, and takes its
+[an admin port](library/monitoring.md#the-admin-port) for that command, and takes its
 [settings](reference/configuration.md) as variables. In Kubernetes, 'kubectl port-forward' reaches an unready pod.
 
 Nodes catch up by themselves once the cause is fixed. An alert that counts events can keep firing for the length of its
@@ -38,8 +38,8 @@ Before you restart or **rebuild a node**, find out where the list is:
 - **In JetStream:** Replace nodes only while the stream is [healthy](server/jetstream.md#when-the-stream-fails).
 - **In memory:** Replace one replica while the others are ready. **Never restart all replicas at once**, because that
   logs every user out.
-- **On disks:** To rebuild a node, start it [with an empty data directory](server/disks.md#replace-a-machine-or-a-disk) while
-  the others are ready.
+- **On disks:** To rebuild a node, start it [with an empty data directory](server/disks.md#replace-a-machine-or-a-disk)
+  while the others are ready.
 `
 
 // TestRunbooksFollowTheAlertRules generates the runbooks, so that an alert and its runbook give the same advice.

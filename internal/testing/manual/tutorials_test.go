@@ -30,7 +30,6 @@ var tutorials = []struct{ name, page string }{
 	{name: "any-language", page: "docs/server/tutorial.md"},
 	{name: "compose", page: "docs/library/compose.md"},
 	{name: "go", page: "docs/library/tutorial.md"},
-	{name: "in-memory", page: "docs/library/in-memory-tutorial.md"},
 	{name: "nginx", page: "docs/server/nginx.md"},
 }
 
