@@ -10,7 +10,10 @@ import (
 
 // TestProgramsCompile builds the Go code that new users copy first. Each block must be a complete source file.
 func TestProgramsCompile(t *testing.T) {
-	pages := []string{"README.md", "docs/library/add-logout.md", "docs/library/sessions.md", "docs/library/followers.md"}
+	pages := []string{
+		"README.md", "docs/library/add-logout.md", "docs/library/sessions.md", "docs/library/bans.md",
+		"docs/library/followers.md",
+	}
 	for _, page := range pages {
 		t.Run(page, func(t *testing.T) {
 			sources := goBlocks(read(t, page))
