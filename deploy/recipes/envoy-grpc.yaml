@@ -13,6 +13,8 @@ static_resources:
                 stat_prefix: api
                 # Envoy appends the client's address to X-Forwarded-For. Otherwise Rescind would take
                 # the client's own value for its audit log and rate limits.
+                # Behind a load balancer, add "xff_num_trusted_hops: 1", or Envoy replaces that
+                # balancer's X-Forwarded-Proto.
                 use_remote_address: true
                 max_request_headers_kb: 120 # for a token of 32 KiB and its forwarded claims
                 # CGI treats X_Auth_Subject and X-Auth-Subject as the same header.

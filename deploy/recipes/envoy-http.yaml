@@ -14,6 +14,8 @@ static_resources:
                 stat_prefix: api
                 # Envoy appends the client's address to X-Forwarded-For. Otherwise Rescind would take
                 # the client's own value for its audit log and rate limits.
+                # Behind a load balancer, add "xff_num_trusted_hops: 1", or Envoy replaces that
+                # balancer's X-Forwarded-Proto.
                 use_remote_address: true
                 max_request_headers_kb: 120 # for a token of 32 KiB and its forwarded claims
                 # CGI treats X_Auth_Subject and X-Auth-Subject as the same header.
@@ -79,7 +81,7 @@ static_resources:
                           # Rescind always sends all of these headers, so they replace any earlier
                           # value.
                           allowed_upstream_headers: {patterns: [{prefix: x-auth-, ignore_case: true}]}
-                      # Only these headers reach Rescind, so a client cannot forge X-Forwarded-Uri
+                      # Of the client's headers, only these reach Rescind, so a client cannot forge X-Forwarded-Uri
                       # or the other X-Forwarded headers. The list must have all of checks.token-headers.
                       allowed_headers: {patterns: [{exact: authorization, ignore_case: true}, {exact: cookie, ignore_case: true}, {exact: sec-fetch-site, ignore_case: true}, {exact: sec-fetch-mode, ignore_case: true}, {exact: rescind-version, ignore_case: true}, {exact: rescind-max-staleness, ignore_case: true}, {exact: x-forwarded-access-token, ignore_case: true}, {exact: cf-access-jwt-assertion, ignore_case: true}]}
                       failure_mode_allow: false

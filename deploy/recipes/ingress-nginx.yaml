@@ -67,6 +67,7 @@ metadata:
     # A node clears a dead cookie with several Set-Cookie headers, which auth-always-set-cookie would
     # join into one. So nginx repeats a refused check, and sends the client that answer with the
     # status 401. A page of another origin can read it if http.cors-origins lists that origin.
+    # Every 401 thus costs two checks. Copy this snippet to each Ingress with optional routes.
     nginx.ingress.kubernetes.io/configuration-snippet: |
       error_page 401 $rescind_location;
     # The controller answers OPTIONS requests from this origin itself, and checks all others.
