@@ -27,7 +27,7 @@ func TestBarMakesWayForOtherLines(t *testing.T) {
 
 func TestNeitherAFileNorTheNullDeviceIsATerminal(t *testing.T) {
 	for _, path := range []string{filepath.Join(t.TempDir(), "file"), os.DevNull} {
-		f, err := os.Create(path)
+		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
 		if err != nil {
 			t.Fatal(err)
 		}
