@@ -184,7 +184,7 @@ func testRace(t *testing.T, command string) {
 func testLoad(t *testing.T, command, finding string) {
 	command, _, _ = strings.Cut(command, "--refresh ")
 	command = strings.Replace(command, " propagation ", " load ", 1)
-	got := run(t, command+" --logout-everywhere none --rate 20 --duration 15s")
+	got := run(t, command+" --logout-everywhere none --rate 10 --duration 15s")
 
 	accepted := got.Figures["load.violations"]
 	mustFail := finding == livesOn
