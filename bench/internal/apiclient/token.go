@@ -49,6 +49,9 @@ func (t Token) Equal(other Token) bool { return t.value == other.value }
 // Expiry returns [ExpiryOf] the token, as checks have last renewed it.
 func (t Token) Expiry() time.Time { return ExpiryOf(t.current()) }
 
+// FirstExpiry returns [ExpiryOf] the token, as the API has first issued it.
+func (t Token) FirstExpiry() time.Time { return ExpiryOf(t.value) }
+
 // ExpiryOf returns the time in a JWT's claim exp, or the zero time. It verifies nothing.
 func ExpiryOf(token string) time.Time {
 	claims := jwt.MapClaims{}

@@ -86,6 +86,9 @@ func (t *Thief) refreshEarly(ctx context.Context) error {
 	if err == nil {
 		trial.Renewed, err = t.renews(ctx, renewed, 1)
 	}
+	if err == nil && !trial.IsNeverRefused() && !trial.Renewed {
+		err = p.checkExpiry(trial)
+	}
 	if err != nil {
 		return fmt.Errorf("log out after the thief's refresh: %w", err)
 	}

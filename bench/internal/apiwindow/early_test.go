@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	"rescind/bench/internal/apiclient"
 	"rescind/bench/internal/apitest"
 )
@@ -135,5 +137,47 @@ func TestAThiefWhoRefreshesBeforeTheLogout(t *testing.T) {
 		api := &pairAPI{rotates: true, staleStatus: http.StatusInternalServerError}
 		_, err := measureOnce(t, api.serve(t))
 		expectText(t, fmt.Sprint(err), "log out after the thief's refresh", "500")
+	})
+}
+
+// The logout ends the session's refresh token, and only the access token that it gets.
+func TestAnExpiryDoesNotStopAThiefWhoHasRefreshed(t *testing.T) {
+	inVirtualTime(t, "tokens live for two seconds", func(t *testing.T) {
+		var dead sync.Map
+		isDead := func(token string) bool {
+			_, is := dead.Load(token)
+			return is
+		}
+		issue := func(w http.ResponseWriter, refresh string) {
+			claims := jwt.MapClaims{"jti": apitest.NewJWT(), "exp": time.Now().Add(2 * time.Second).Unix()}
+			access, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte("key"))
+			fmt.Fprintf(w, `{"access":%q,"refresh":%q}`, access, refresh)
+		}
+
+		mux := http.NewServeMux()
+		mux.HandleFunc("POST /login", func(w http.ResponseWriter, _ *http.Request) { issue(w, apitest.NewJWT()) })
+		mux.HandleFunc("GET /me", func(w http.ResponseWriter, r *http.Request) {
+			if token := apitest.BearerOf(r); isDead(token) || !time.Now().Before(apiclient.ExpiryOf(token)) {
+				w.WriteHeader(http.StatusUnauthorized)
+			}
+		})
+		mux.HandleFunc("POST /logout", func(_ http.ResponseWriter, r *http.Request) {
+			dead.Store(apitest.BearerOf(r), true)
+			dead.Store(r.FormValue("refresh"), true)
+		})
+		mux.HandleFunc("POST /refresh", func(w http.ResponseWriter, r *http.Request) {
+			if isDead(r.FormValue("refresh")) {
+				w.WriteHeader(http.StatusBadRequest)
+				return
+			}
+			issue(w, r.FormValue("refresh"))
+		})
+
+		d := apitest.Serve(t, mux)
+		d.TokenFrom = "json:access"
+		d.Logout = "POST /logout refresh={json:refresh}"
+		d.Refresh = "POST /refresh refresh={json:refresh}"
+		_, err := measureAPI(t, d, fewLogouts)
+		expectText(t, fmt.Sprint(err), "log out after the thief's refresh", "still worked when it expired")
 	})
 }

@@ -105,10 +105,18 @@ func (p *pursuit) checkCause(ctx context.Context, trial Trial) error {
 		client := p.thief.client
 		return client.CheckRedirect(ctx, client.Replicas[trial.Replica], p.token, p.logout)
 	}
-	life := p.token.Expiry().Sub(p.began)
-	if life > clockSkew && trial.Window() >= life-clockSkew {
-		return fmt.Errorf("the token still worked when it expired, %v after its logout, so the logout has not "+
-			"ended it by then; use tokens that live longer than --time-out", life.Round(time.Millisecond))
+	return p.checkExpiry(trial)
+}
+
+// checkExpiry returns an error if the token's expiry may have ended the window. Checks may have renewed the token, and
+// the thief sends both versions.
+func (p *pursuit) checkExpiry(trial Trial) error {
+	for _, expiry := range []time.Time{p.token.FirstExpiry(), p.token.Expiry()} {
+		life := expiry.Sub(p.began)
+		if life > clockSkew && trial.Window() >= life-clockSkew {
+			return fmt.Errorf("the token still worked when it expired, %v after its logout, so the logout has not "+
+				"ended it by then; use tokens that live longer than --time-out", life.Round(time.Millisecond))
+		}
 	}
 	return nil
 }

@@ -107,7 +107,7 @@ func (f facts) describeWay() string {
 func (f facts) adviseOnEndless() string {
 	if f.hasWorkers || f.trials.count(Trial.hasEndedSomewhere) > 0 {
 		return "Look for a replica or worker that misses logouts or has a cache, " +
-			"or for a request under way that saves the session again"
+			"or for a concurrent request that restores the session"
 	}
 	return "Make the logout end the thief's copy on the server, or raise --time-out to see whether a cache expires later"
 }

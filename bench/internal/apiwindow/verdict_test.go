@@ -18,7 +18,7 @@ func TestTheVerdict(t *testing.T) {
 			"or raise --time-out to see whether a cache expires later"
 		endAll  = "Make the logout end the whole session, with its newer "
 		lookFor = "Look for a replica or worker that misses logouts or has a cache, " +
-			"or for a request under way that saves the session again"
+			"or for a concurrent request that restores the session"
 		escapes = "a thief who refreshes before the logout keeps access: "
 	)
 	windows := []time.Duration{2 * ms, 2 * ms}

@@ -32,8 +32,8 @@ For an API with a JSON login and one test account:
 
 With --api, the run lasts --duration times --rounds, and has no warm-up by default. Up to 2 logouts a second run one
 after the other. With --rate they overlap, unless there is only one account. The exit code is 1 if a token still
-works after --time-out, if --refresh gives a working one, or if the bench cannot measure. That also holds for a thief
-who refreshes before the logout.
+works after --time-out, if --refresh gives a working one, or if the bench cannot measure. It is also 1 if a thief who
+refreshes before the logout keeps access.
 
 ` + apiclient.Help + `
 Flags:

@@ -78,8 +78,8 @@ func (d *driver) unansweredKind() error {
 			continue
 		}
 		if all := d.times[kind].TotalCount(); failed*100 > all*maxUnavailablePercentOfKind {
-			return fmt.Errorf("%d of %d requests of the kind %q got no verdict, but 408, 502 to 504, 202 or no answer "+
-				"(the limit is %d %%); see the logs of the API",
+			return fmt.Errorf("%d of %d requests of the kind %q got no verdict: the answer was 202, 408 or 502 to 504, "+
+				"or there was none (the limit is %d %%); see the logs of the API",
 				failed, all, d.site.labelOf(kind)[0], maxUnavailablePercentOfKind)
 		}
 	}
