@@ -149,10 +149,10 @@ func (c *Client) completeValues(
 ) (Answer, error) {
 	fromLogin := t.fields
 	fromVisit := c.neededAmong(visitor.fields)
-	t.fields = slices.Concat(fromLogin, fromVisit)
+	t.fields = c.otherLinksLast(slices.Concat(fromLogin, fromVisit))
 	mayBeStale := func(p place) bool {
-		_, isFresh := findField(fromLogin, p)
-		return p.name != "" && !isFresh
+		f, isFresh := findField(fromLogin, p)
+		return p.name != "" && (!isFresh || c.isInOtherLink(f))
 	}
 	if !slices.ContainsFunc(c.needed, mayBeStale) {
 		return login, nil
@@ -163,7 +163,7 @@ func (c *Client) completeValues(
 		return page, page.Err()
 	}
 	if page.Accepted() {
-		t.fields = slices.Concat(fromLogin, c.neededAmong(fieldsOf(page)), fromVisit)
+		t.fields = c.otherLinksLast(slices.Concat(fromLogin, c.neededAmong(fieldsOf(page)), fromVisit))
 	}
 	if missing, isMissing := t.lacks(c.needed); isMissing {
 		return login, login.errorf("it gives no value for {%s}, and neither does --check or --before-login. %s",
@@ -186,6 +186,13 @@ func (c *Client) neededAmong(fields []field) (needed []field) {
 	}
 	return needed
 }
+
+// otherLinksLast makes the parameters of other links than the logout's the last resort, whichever answer has had them.
+func (c *Client) otherLinksLast(fields []field) []field {
+	return append(slices.DeleteFunc(slices.Clone(fields), c.isInOtherLink), fields...)
+}
+
+func (c *Client) isInOtherLink(f field) bool { return f.link != nil && !c.isInLogoutLink(f) }
 
 // isInLogoutLink reports whether the query of --logout needs the field, and the field's link has the path and the fixed
 // parameters of that route.

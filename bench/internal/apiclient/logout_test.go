@@ -54,6 +54,35 @@ func TestAValueFromALink(t *testing.T) {
 	}
 }
 
+func TestALinkInTheLoginsAnswerDisplacesNoInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := new(apitest.API)
+		login := func(w http.ResponseWriter, _ *http.Request) {
+			apitest.SetCookies(w, "s="+api.Issue())
+			fmt.Fprint(w, `<a href="/next?nonce=wrong">`)
+		}
+		logout := func(w http.ResponseWriter, r *http.Request) {
+			if r.FormValue("nonce") != "right" {
+				w.WriteHeader(http.StatusForbidden)
+			}
+		}
+		showsPage := func(w http.ResponseWriter, r *http.Request) bool {
+			if !api.IsLive(apitest.CookieOf(r, "s")) {
+				return false
+			}
+			fmt.Fprint(w, `<input name="nonce" value="right">`)
+			return true
+		}
+
+		d := apitest.Serve(t, apitest.Routes(login, logout, showsPage))
+		d.TokenFrom = "cookie:s"
+		d.Logout = "POST /logout nonce={html:nonce}"
+		if err := useRoutes(t, d); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestAnErrorListsNoParameterWithoutAValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		page := writing(http.StatusOK, `<a href="/?`+secret+`&page=2">`)
