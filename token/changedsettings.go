@@ -255,7 +255,7 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 
 // harmlessNames returns the issuer names under which the application's other programs store copies of their records.
 func (v *Verifier) harmlessNames() []string {
-	if recorded := hooks.Of(v).Recorded.Load(); recorded != nil {
+	if recorded := hooks.Of(v).Recorded.Load(); recorded != nil && recorded.Harmless != nil {
 		return recorded.Harmless()
 	}
 	return nil

@@ -24,6 +24,7 @@ var (
 func TestMain(m *testing.M) { launch.Main(m, 2) }
 
 func TestBans(t *testing.T) {
+	t.Parallel()
 	kinds := []sqltest.Kind{sqltest.Postgres}
 	if *runsAll {
 		kinds = append(kinds, sqltest.MariaDB)
@@ -40,6 +41,7 @@ func TestBans(t *testing.T) {
 
 // testMatrix plays the set-ups of one golden file.
 func testMatrix(t *testing.T, template template, name string) {
+	t.Parallel()
 	setUps := matrices[name]
 	if setUps[0].fleet.needsLastRelease() && *previous == "" {
 		t.Skip("the test needs -bans.previous")

@@ -13,6 +13,7 @@ import (
 
 // The matrix has two programs. Here a script bans, and a third program sees only the script's copy of the ban.
 func TestAScriptsBanIsLiftedAtEveryFollower(t *testing.T) {
+	t.Parallel()
 	db := sqltest.New(t, sqltest.Postgres)
 	s := &site{T: t, db: db, pool: openPool(t, db)}
 	s.setUp = setUp{fleet: processes, api: named, second: onlySecret, role: follower}
@@ -39,6 +40,7 @@ func TestAScriptsBanIsLiftedAtEveryFollower(t *testing.T) {
 }
 
 func TestOnlyALostNameMakesTheAPIWarnOfTheDefaultName(t *testing.T) {
+	t.Parallel()
 	for _, wasUnnamed := range []bool{false, true} {
 		db := sqltest.New(t, sqltest.Postgres)
 		inVirtualTime(t, func(t *testing.T) {

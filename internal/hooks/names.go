@@ -7,6 +7,7 @@ type Recorded struct {
 	NamesOf func(issuer string) Names
 
 	// Harmless returns issuer names that the node's settings lack, and whose records need no warning. It does no I/O.
+	// It is nil at a follower, which cannot tell a script's copies from the records of a former name, and in a command.
 	Harmless func() []string
 }
 

@@ -73,7 +73,7 @@ func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
 
 	if verifier != nil {
 		hooks.Of(verifier).CheckParentLooksUp.Store(new(c.checkParentLooksUp))
-		hooks.Of(verifier).Recorded.Store(&hooks.Recorded{NamesOf: c.namesOf, Harmless: c.harmless})
+		hooks.Of(verifier).Recorded.Store(&hooks.Recorded{NamesOf: c.namesOf})
 	}
 
 	c.mu.Lock()
@@ -110,26 +110,16 @@ func (c *Comparison) SetParent(texts map[string]string) {
 	}
 }
 
-// parentsTable returns the parent's issuers as rows. A parent states no secrets, so none is known to differ.
-func (c *Comparison) parentsTable() (table Table) {
+// namesOf implements hooks.Recorded.NamesOf with the parent's issuers. A parent states no secrets, so none is known to
+// differ.
+func (c *Comparison) namesOf(issuer string) hooks.Names {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, issuer := range c.sides.parent {
-		table = append(table, recorded{TrustedIssuer: issuer, secret: incomparable})
+	var table Table
+	for _, theirs := range c.sides.parent {
+		table = append(table, recorded{TrustedIssuer: theirs, secret: incomparable})
 	}
-	return table
-}
-
-// namesOf implements hooks.Recorded.NamesOf.
-func (c *Comparison) namesOf(issuer string) hooks.Names { return c.parentsTable().NamesOf(issuer) }
-
-// harmless implements hooks.Recorded.Harmless. If the application has lost a name, the parent warns of that.
-func (c *Comparison) harmless() []string {
-	table := c.parentsTable()
-	if len(table) == 0 {
-		return nil
-	}
-	return table.HarmlessTo(token.TrustedIssuer{})
+	return table.NamesOf(issuer)
 }
 
 // withoutTentative returns the texts that are not tentative. If there is none, it returns all texts.

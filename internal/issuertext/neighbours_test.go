@@ -115,14 +115,7 @@ func TestHarmlessNames(t *testing.T) {
 
 func TestAFollowerKnowsItsParentsNames(t *testing.T) {
 	c := NewComparison(slog.New(slog.DiscardHandler))
-	if got := c.harmless(); got != nil {
-		t.Errorf("without a parent, the names %q are harmless", got)
-	}
-
 	c.SetParent(Texts(token.TrustedIssuer{Issuer: "shop"}))
-	if got := strings.Join(c.harmless(), " "); got != "app" {
-		t.Errorf("the names %q are harmless", got)
-	}
 	if got := describe(c.namesOf("shop").Neighbours); got != "app=" {
 		t.Errorf("the neighbours are %q", got)
 	}

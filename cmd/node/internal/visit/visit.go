@@ -79,7 +79,7 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 	}
 
 	table := issuertext.TableOf(&issuerrow.Snapshot{Rows: rows, Fingerprints: row.Fingerprints})
-	hooks.Of(verifier).Recorded.Store(&hooks.Recorded{NamesOf: table.NamesOf, Harmless: func() []string { return nil }})
+	hooks.Of(verifier).Recorded.Store(&hooks.Recorded{NamesOf: table.NamesOf})
 	endpoints := newEndpoints(node, verifier, row, renameWarnings(rows, row), cfg.Audit)
 	return &List{node: node, endpoints: endpoints}, nil
 }
