@@ -77,7 +77,7 @@ func TestOpenNamesASettingForBothKindsOfUser(t *testing.T) {
 		{Config{NATS: &NATS{URL: "nats://127.0.0.1:1", User: "node"}},
 			[]string{"nats.password-file", "Config.NATS.User"}},
 		{Config{NATS: &NATS{URL: "nats://127.0.0.1:1", CAFile: "/missing/" + host}},
-			[]string{"nats.tls-ca-file", "Config.NATS.CAFile", "/missing/" + host}},
+			[]string{"nats.tls-ca-file", "Config.NATS.CAFile", filepath.Join("missing", host)}},
 	} {
 		c.cfg.Key, c.cfg.DataDir, c.cfg.Logger = bytes.Repeat([]byte{0xfb}, 32), t.TempDir(), quiet
 		_, err := testDrivers().Open(t.Context(), c.cfg)

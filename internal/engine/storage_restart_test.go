@@ -3,7 +3,9 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,10 +32,18 @@ func runFor(t *testing.T, cfg Config, d time.Duration, crash bool, during func(*
 		return cfg.DataDir
 	}
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(cfg.DataDir)); err != nil {
+	if err := os.CopyFS(dir, withoutLock{os.DirFS(cfg.DataDir)}); err != nil {
 		t.Fatal(err)
 	}
 	return dir
+}
+
+// withoutLock hides the lock file of an open data directory, which Windows lets nobody else open.
+type withoutLock struct{ fs.FS }
+
+func (d withoutLock) ReadDir(name string) ([]fs.DirEntry, error) {
+	entries, err := fs.ReadDir(d.FS, name)
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "LOCK" }), err
 }
 
 // fillList revokes tokens that expire in a minute, until the list is full.
