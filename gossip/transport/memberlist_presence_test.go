@@ -28,6 +28,31 @@ func needPodAddresses(t *testing.T) {
 	}
 }
 
+// needExactBinding skips the test on a system that gives a UDP socket the datagrams for its interface's other addresses
+// too, as Wine does.
+func needExactBinding(t *testing.T) {
+	t.Helper()
+	socket, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP("127.0.0.2")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+
+	port := socket.LocalAddr().(*net.UDPAddr).Port
+	for _, to := range []string{"127.0.0.3", "127.0.0.2"} {
+		if _, err := socket.WriteToUDP([]byte(to), &net.UDPAddr{IP: net.ParseIP(to), Port: port}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	first := make([]byte, len("127.0.0.2"))
+	if _, err := socket.Read(first); err != nil {
+		t.Fatal(err)
+	}
+	if string(first) != "127.0.0.2" {
+		t.Skipf("the test needs an address that leads nowhere, but a socket at 127.0.0.2 gets datagrams for %s", first)
+	}
+}
+
 // addressOfPods makes every name resolve to one address, which the returned function sets.
 func addressOfPods(t *testing.T) (is func(addr string)) {
 	var at atomic.Pointer[netip.AddrPort]
@@ -70,6 +95,7 @@ func TestAddressChanges(t *testing.T) {
 func TestAddressBeforeTheWay(t *testing.T) {
 	t.Parallel()
 	needPodAddresses(t)
+	needExactBinding(t)
 	is := addressOfPods(t)
 	is("127.0.0.2")
 	seed := startGossip(t, 3, nil)
