@@ -147,6 +147,7 @@ func TestEmbeddersLinkLittle(t *testing.T) {
 		args := []string{"list", "-deps", "-f", "{{with .Module}}{{.Path}} {{$.ImportPath}}{{end}}"}
 		list := exec.Command("go", append(args, c.args...)...)
 		list.Env = append(list.Environ(), "GOOS=linux", "CGO_ENABLED=1") // Both decide which modules are linked.
+		list.Stderr = t.Output()
 		out, err := list.Output()
 		if err != nil {
 			t.Fatalf("go list: %v", err)
