@@ -137,6 +137,13 @@ func TestNoCommandRepeatsASecret(t *testing.T) {
 	visit(commands())
 }
 
+// The command makes the first directories of this path, and then fails at a name that is too long.
+func TestSecretIsNoPathBecauseTheCommandMadeItOne(t *testing.T) {
+	t.Chdir(t.TempDir())
+	url := "redis://app:" + secretMark + "@127.0.0.1/" + strings.Repeat("a", 300)
+	expectNoSecret(t, "keys", "generate", "--dir", url)
+}
+
 func TestAutoOpenRepeatsNoSecret(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // Open reads all its files before it waits.

@@ -66,6 +66,7 @@ func Usage(format string, args ...any) error {
 // error repeats none of args that may be a secret.
 func Execute(ctx context.Context, root *cobra.Command, args ...string) int {
 	root.SilenceErrors, root.SilenceUsage = true, true
+	secrets := secretArguments(args) // Afterwards, one may look like a path, because the command has made a directory.
 	err := root.ExecuteContext(ctx)
 	if err == nil {
 		return ExitOK
@@ -73,7 +74,7 @@ func Execute(ctx context.Context, root *cobra.Command, args ...string) int {
 	exit := &ExitError{ExitUsage, err} // An error without a code is from cobra, which rejected the command line.
 	errors.As(err, &exit)
 	if exit.Err != nil {
-		fmt.Fprintln(root.ErrOrStderr(), "rescind:", SanitizeLines(hideSecretArguments(exit.Err.Error(), args)))
+		fmt.Fprintln(root.ErrOrStderr(), "rescind:", SanitizeLines(hideSecrets(exit.Err.Error(), secrets)))
 	}
 	return exit.Code
 }

@@ -8,10 +8,8 @@ import (
 	"rescind/internal/userfile"
 )
 
-// hideSecretArguments removes from an error's text each argument that may be a secret. The errors of cobra, of the file
-// system and of the network all repeat their input, so no single command could prevent that.
-func hideSecretArguments(text string, args []string) string {
-	var forms []string
+// secretArguments returns each argument that may be a secret, in all the forms in which an error may repeat it.
+func secretArguments(args []string) (forms []string) {
 	for _, arg := range args {
 		for _, secret := range secretsIn(arg) {
 			quoted := strconv.Quote(secret)
@@ -19,10 +17,15 @@ func hideSecretArguments(text string, args []string) string {
 			forms = append(forms, secret, quoted[1:len(quoted)-1], userfile.Value(secret), asPath)
 		}
 	}
+	return forms
+}
 
+// hideSecrets removes secrets from an error's text. The errors of cobra, of the file system and of the network all
+// repeat their input, so no single command could prevent that.
+func hideSecrets(text string, secrets []string) string {
 	var hidden strings.Builder
 	for text != "" {
-		if length := lengthOfSecret(text, forms); length > 0 {
+		if length := lengthOfSecret(text, secrets); length > 0 {
 			hidden.WriteString(userfile.Hidden)
 			text = text[length:]
 		} else {
