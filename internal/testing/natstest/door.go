@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"math/big"
 	"net"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -103,17 +102,6 @@ func start(t testing.TB, o *server.Options) *server.Server {
 	return s
 }
 
-func write(t testing.TB, path, text string) {
-	t.Helper()
-	// Renamed into place, so that nobody reads half of it.
-	if err := os.WriteFile(path+".new", []byte(text), 0o600); err != nil {
-		t.Error(err)
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		t.Error(err)
-	}
-}
-
 func plainDoor(
 	t testing.TB, name string, change func(*server.Options), login func(dir string) natsconn.Login,
 	accept func(*server.Options, string),
@@ -122,7 +110,7 @@ func plainDoor(
 	d := &Door{
 		Name: name, Login: login(dir), Secret: func(g int) string { return fmt.Sprintf("hunter%d-%s", g, "s3cret") },
 	}
-	d.Write = func(g int) { write(t, filepath.Join(dir, "secret"), d.Secret(g)+"\n") }
+	d.Write = func(g int) { fixtures.ReplaceFile(t, filepath.Join(dir, "secret"), d.Secret(g)+"\n") }
 	d.open(t, change, func(o *server.Options, g int) { accept(o, d.Secret(g)) })
 	return d
 }
@@ -154,7 +142,7 @@ func nkeyDoor(t testing.TB, change func(*server.Options)) *Door {
 		Name: "nkey", Login: natsconn.Login{NKeyFile: file},
 		Secret: func(g int) string { _, _, seed := users(g); return seed },
 	}
-	d.Write = func(g int) { write(t, file, d.Secret(g)) }
+	d.Write = func(g int) { fixtures.ReplaceFile(t, file, d.Secret(g)) }
 	d.open(t, change, func(o *server.Options, g int) {
 		_, public, _ := users(g)
 		o.Nkeys = []*server.NkeyUser{{Nkey: public}}
@@ -191,7 +179,7 @@ func CredsDoor(t testing.TB, lifetime time.Duration, change func(*server.Options
 		if err1 != nil || err2 != nil {
 			t.Fatal(err1, err2)
 		}
-		write(t, file, string(creds))
+		fixtures.ReplaceFile(t, file, string(creds))
 	}
 	claims := jwt.NewAccountClaims(accountPublic)
 	claims.Limits.JetStreamLimits = jwt.JetStreamLimits{MemoryStorage: -1, DiskStorage: -1, Streams: -1, Consumer: -1}
@@ -289,7 +277,7 @@ func CertDoor(t testing.TB, change func(*server.Options)) *Door {
 		Name:  "client certificate",
 		Login: natsconn.Login{CAFile: in("ca.pem"), CertFile: in("cert.pem"), KeyFile: in("key.pem")},
 	}
-	write(t, in("ca.pem"), servers.pem)
+	fixtures.ReplaceFile(t, in("ca.pem"), servers.pem)
 	made := map[int]string{}
 	d.Secret = func(g int) string { return made[g] }
 	d.Write = func(g int) {
@@ -298,8 +286,8 @@ func CertDoor(t testing.TB, change func(*server.Options)) *Door {
 			EmailAddresses: []string{fmt.Sprintf("node-%d@test", g)},
 		})
 		made[g] = key
-		write(t, in("cert.pem"), cert)
-		write(t, in("key.pem"), key)
+		fixtures.ReplaceFile(t, in("cert.pem"), cert)
+		fixtures.ReplaceFile(t, in("key.pem"), key)
 	}
 	_, serverKey, serverPEM, _ := servers.issue(t, &x509.Certificate{
 		Subject: pkix.Name{CommonName: "nats"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
