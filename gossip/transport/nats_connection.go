@@ -18,6 +18,7 @@ import (
 // link caches the state of the connection to the NATS server, so that readers never wait for the NATS client's lock.
 type link struct {
 	mu         sync.Mutex // mu serializes calls of link.refresh, so that a stale reading cannot overwrite a newer one.
+	reconnects uint64     // the NATS client's count at the latest refresh; guarded by mu
 	up         atomic.Bool
 	serverID   atomic.Uint32          // see NATS.Server
 	maxPayload atomic.Int64           // the server's message size limit in bytes
@@ -46,9 +47,14 @@ func (l *link) refresh(conn *nats.Conn) {
 		l.server.Store(&server)
 		l.serverID.Store(crc32.ChecksumIEEE([]byte(conn.ConnectedServerId())))
 	}
-	if up && !l.up.Load() {
+
+	// The client may reconnect before it reports the loss. Only its count shows such a gap.
+	reconnects := conn.Stats().Reconnects
+	isNew := !l.up.Load() || reconnects != l.reconnects
+	if up && isNew {
 		l.upSince.Store(time.Now().UnixNano())
 	}
+	l.reconnects = reconnects
 	l.up.Store(up)
 }
 

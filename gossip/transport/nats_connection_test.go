@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
 	"rescind/internal/testing/fixtures"
@@ -185,5 +186,35 @@ func TestNATSStartsAndClosesWithoutWaitingForEachServer(t *testing.T) {
 	}
 	if err := closeNow(n); err != nil || dials.Load() >= servers {
 		t.Errorf("the start and the stop have waited for %d servers: %v", dials.Load(), err)
+	}
+}
+
+// The NATS client calls its handlers asynchronously, so it may have reconnected before it reports the loss.
+func TestLinkNoticesAReconnectionThatItNeverSawDown(t *testing.T) {
+	t.Parallel()
+	conn, err := nats.Connect(startServer(t, "127.0.0.1:0").ClientURL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+
+	const longAgo = 1
+	var l link
+	countsAsNew := func() bool {
+		l.upSince.Store(longAgo)
+		l.refresh(conn)
+		return l.upSince.Load() != longAgo
+	}
+	l.refresh(conn)
+
+	if err := conn.ForceReconnect(); err != nil {
+		t.Fatal(err)
+	}
+	fixtures.Eventually(t, "the client reconnects", func() bool { return conn.Stats().Reconnects > 0 && conn.IsConnected() })
+	if !countsAsNew() {
+		t.Error("the new connection has the age of the old one")
+	}
+	if countsAsNew() {
+		t.Error("the same connection counts as new twice")
 	}
 }
