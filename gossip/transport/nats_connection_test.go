@@ -210,7 +210,9 @@ func TestLinkNoticesAReconnectionThatItNeverSawDown(t *testing.T) {
 	if err := conn.ForceReconnect(); err != nil {
 		t.Fatal(err)
 	}
-	fixtures.Eventually(t, "the client reconnects", func() bool { return conn.Stats().Reconnects > 0 && conn.IsConnected() })
+	fixtures.Eventually(t, "the client reconnects", func() bool {
+		return conn.Stats().Reconnects > 0 && conn.IsConnected()
+	})
 	if !countsAsNew() {
 		t.Error("the new connection has the age of the old one")
 	}

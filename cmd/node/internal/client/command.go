@@ -66,7 +66,8 @@ func Usage(format string, args ...any) error {
 // error repeats none of args that may be a secret.
 func Execute(ctx context.Context, root *cobra.Command, args ...string) int {
 	root.SilenceErrors, root.SilenceUsage = true, true
-	secrets := secretArguments(args) // Afterwards, one may look like a path, because the command has made a directory.
+	// The command may create directories, after which a secret would pass for a path. So find the secrets first.
+	secrets := secretArguments(args)
 	err := root.ExecuteContext(ctx)
 	if err == nil {
 		return ExitOK
