@@ -2,7 +2,6 @@ package token
 
 import (
 	"hash/maphash"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 
@@ -16,9 +15,9 @@ const (
 	// tokens, about one in expirySample entries is then expired. Redis expires its keys by sampling too.
 	expirySample = 4
 
-	// admitEvery is how many checks it takes, on average, to move a token into a full cache if its signature is cheap
-	// to check. A busy token enters soon, while a million occasional ones do not pay for evicting each other.
-	admitEvery = 32
+	// recentSlots is the size of the table of tokens that a full cache has turned away. A token is forgotten after about
+	// that many others. A larger table would admit more occasional tokens, which only evict each other.
+	recentSlots = 4096
 )
 
 // cache holds tokens whose signature has been verified. The map key is the whole token, so two tokens cannot collide.
@@ -27,6 +26,10 @@ const (
 type cache struct {
 	seed   maphash.Seed
 	shards [cacheShards]shard
+
+	// recent holds the hashes of the tokens that full shards have last turned away. It decides only what is cached, so
+	// a collision costs at most a signature check.
+	recent [recentSlots]atomic.Uint32
 }
 
 type shard struct {
@@ -142,13 +145,26 @@ func (c *cache) put(raw string, a *signedToken, cutoff rescind.Millis) {
 	s.bytes += size(raw, a)
 }
 
-// admits reports whether to cache a token whose signature is cheap to check.
+// admits reports whether to cache a token whose signature is cheap to check. A full shard takes such a token at its
+// second sight. So a user's visit is served from the cache after two requests, while a million occasional tokens do not
+// pay for evicting each other.
 func (c *cache) admits(raw string) bool {
-	s := c.shard(raw)
+	return c.shard(raw).hasSpace() || c.noteSight(raw)
+}
+
+// noteSight enters raw into the table of recent tokens, and reports whether it was there already.
+func (c *cache) noteSight(raw string) (isRepeat bool) {
+	hash := maphash.String(c.seed, raw)
+	slot := &c.recent[hash%recentSlots]
+	fingerprint := uint32(hash >> 32)
+	return slot.Swap(fingerprint) == fingerprint
+}
+
+// hasSpace reports whether the shard can probably take another token without evicting one.
+func (s *shard) hasSpace() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	hasSpace := len(s.seen) < s.limit && s.bytes < s.maxBytes/10*9
-	return hasSpace || rand.IntN(admitEvery) == 0
+	return len(s.seen) < s.limit && s.bytes < s.maxBytes/10*9
 }
 
 // keepDecoded adds d to the entry a. If d does not fit, it adds an empty value, so that callers do not try again.

@@ -41,21 +41,43 @@ func TestCachedVerifyDoesNotAllocate(t *testing.T) {
 	}
 }
 
-func TestFullCacheAdmitsBusyHMACTokensAndFewOthers(t *testing.T) {
-	v := newVerifier(t, nil, func(c *VerifierConfig) { c.CacheTokens = cacheShards }, hsIssuer())
-	admitted := 0
+// fullCacheVerifier returns a verifier whose cache holds tokens tokens, and has no space for more.
+func fullCacheVerifier(t *testing.T, tokens int) *Verifier {
+	v := newVerifier(t, nil, func(c *VerifierConfig) { c.CacheTokens = tokens }, hsIssuer())
+	for i := 0; v.CacheStats().Tokens < tokens; i++ {
+		must(v.Verify(signHS(hsHeader, payload(fmt.Sprintf(`"filler":%d`, i)))))
+	}
+	return v
+}
+
+func TestFullCacheAdmitsAnHMACTokenAtItsSecondSight(t *testing.T) {
+	v := fullCacheVerifier(t, cacheShards)
 	for i := range 1000 {
 		raw := signHS(hsHeader, payload(fmt.Sprintf(`"n":%d`, i)))
-		if must(v.Verify(raw)); v.cache.get(raw) != nil {
-			admitted++
+		for sight, want := range []bool{false, true} {
+			must(v.Verify(raw))
+			if isCached := v.cache.get(raw) != nil; isCached != want {
+				t.Fatalf("token %d is cached after sight %d: %t, want %t", i, sight+1, isCached, want)
+			}
 		}
 	}
-	busy := signHS(hsHeader, payload(""))
-	for range 50 * admitEvery {
-		must(v.Verify(busy))
+	if held := v.CacheStats().Tokens; held != cacheShards {
+		t.Errorf("the cache holds %d tokens, want %d", held, cacheShards)
 	}
-	if hasBusy := v.cache.get(busy) != nil; admitted > 200 || !hasBusy {
-		t.Errorf("admitted %d of 1000 occasional tokens; admitted the busy token: %t", admitted, hasBusy)
+}
+
+// The requests of other users come between those of a visit. Each visit would ideally miss twice.
+func TestFullCacheServesInterleavedVisits(t *testing.T) {
+	const visitors, requests = 300, 10
+	v := fullCacheVerifier(t, 200*cacheShards)
+	before := v.CacheStats().Hits
+	for range requests {
+		for i := range visitors {
+			must(v.Verify(signHS(hsHeader, payload(fmt.Sprintf(`"n":%d`, i)))))
+		}
+	}
+	if hits := v.CacheStats().Hits - before; hits < visitors*requests/2 {
+		t.Errorf("%d of %d requests hit the cache, want over half", hits, visitors*requests)
 	}
 }
 

@@ -67,10 +67,11 @@ func (c *headerCache) parse(raw []byte, maxDepth int) (header, error) {
 	return parseHeader(raw, maxDepth)
 }
 
-// remember caches h. It replaces another header on only one call in admitEvery, so that the tokens of several keys do
+// remember caches h. It replaces another header on only one call in replaceEvery, so that the tokens of several keys do
 // not contend for the entry.
 func (c *headerCache) remember(raw []byte, h header) {
-	if last := c.last.Load(); last == nil || !bytes.Equal(last.raw, raw) && rand.IntN(admitEvery) == 0 {
+	const replaceEvery = 32
+	if last := c.last.Load(); last == nil || !bytes.Equal(last.raw, raw) && rand.IntN(replaceEvery) == 0 {
 		c.last.Store(&parsedHeader{h, raw})
 	}
 }

@@ -160,7 +160,7 @@ func TestBusyTokenReturnsToAFullCache(t *testing.T) {
 	for i := 0; v.cache.get(busy) != nil; i++ {
 		must(v.Verify(ecToken(t, key, payload(fmt.Sprintf(`"jti":"%d"`, i)))))
 	}
-	for range 50 * admitEvery {
+	for range 2 {
 		must(v.Verify(busy))
 	}
 	if v.cache.get(busy) == nil {
