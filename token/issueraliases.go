@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"unique"
 
 	"rescind"
@@ -72,7 +74,30 @@ func (t *trusted) issuerNamesWith(iss string) []issuerName {
 	if iss == "" || hasName(t.issuerNames, iss) {
 		return t.issuerNames
 	}
-	return append(t.issuerNames, t.newIssuerName(iss)) // This copies, because the list is clipped.
+	if all, ok := t.coveredNames.byIss.Load(iss); ok {
+		return all.([]issuerName)
+	}
+
+	added := t.newIssuerName(iss)
+	all := append(t.issuerNames, added) // This copies, because the list is clipped.
+	t.coveredNames.keep(added.name, all)
+	return all
+}
+
+// maxCoveredNames bounds a coveredNames. Most issuers have one value of iss, or one for each login route.
+const maxCoveredNames = 64
+
+// coveredNames keeps the results of issuerNamesWith for the first values of iss that a prefix covers, because deriving
+// a name hashes it several times. The names of further values are derived for each token.
+type coveredNames struct {
+	byIss   sync.Map     // maps iss to a []issuerName, which nobody may change
+	offered atomic.Int64 // the number of calls to keep
+}
+
+func (c *coveredNames) keep(iss string, all []issuerName) {
+	if c.offered.Add(1) <= maxCoveredNames {
+		c.byIss.Store(iss, all)
+	}
 }
 
 func hasName(all []issuerName, name string) bool {

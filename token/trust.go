@@ -41,6 +41,8 @@ type trusted struct {
 	ownMarkers  []marker        // the markers of revocations under Issuer
 	holdings    HoldingsChecker // the verifier's Checker if it is one, or nil
 
+	coveredNames coveredNames
+
 	salts atomic.Pointer[keySalts] // kept for signatureCache
 	macs  macPool
 
