@@ -106,7 +106,7 @@ func checkOnly(ctx context.Context, g *guard.Guard) app {
 // database runs throughout, so its reads count in every row.
 func (c *comparison) sampleStatements(prefix string, a app, tokens []string) error {
 	before, began := statements.Load(), time.Now()
-	requests, err := c.sampleApp(prefix+"ns", a, tokens)
+	requests, err := c.sampleApp(prefix+"ns", a, atRandom(tokens))
 	seconds := time.Since(began).Seconds()
 	c.r.Sample(prefix+"per_second", float64(requests)/seconds)
 	if !strings.HasSuffix(prefix, ".memory.") {

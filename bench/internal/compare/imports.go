@@ -155,7 +155,7 @@ func (b *importsBench) sample(ctx context.Context, from guardImport, tokens []st
 		if _, err := timeRequests(checker.hello, tokens, 10*len(tokens)); err != nil { // This fills the caches.
 			return err
 		}
-		_, err := b.sampleApp(prefix+"check_ns", checker, tokens)
+		_, err := b.sampleApp(prefix+"check_ns", checker, atRandom(tokens))
 		return err
 	})
 }

@@ -50,7 +50,7 @@ func (b *servicesBench) compareChecks(ctx context.Context, f *fixture.Fixture) e
 	for _, s := range systems {
 		grid.Row(s.name, s.key)
 		steps.Add(s.name, func() error {
-			_, err := b.sampleApp("services."+s.key+".request_ns", s.app, tokens)
+			_, err := b.sampleApp("services."+s.key+".request_ns", s.app, atRandom(tokens))
 			return cmp.Or(err, b.sampleChecks(ctx, s, sessions))
 		})
 	}
