@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -85,10 +86,9 @@ func splitHostPort(hostport string) (host string, port uint16, err error) {
 // interfaces".
 func bindAddress(setting, bind string) (netip.AddrPort, error) {
 	if strings.HasPrefix(bind, ":") {
-		found, err := candidates()
-		if err != nil {
-			return netip.AddrPort{}, fmt.Errorf("%s %q: the interfaces can't be listed: %w", setting, bind, err)
-		}
+		// A sandbox may forbid listing the interfaces. The socket at 0.0.0.0 serves both IP families all the same, and
+		// advertiseAddress reports the error if it needs the list.
+		found, _ := candidates()
 		bind = everywhere(found) + bind
 	}
 	addrs, err := resolve(context.Background(), net.DefaultResolver, bind)
@@ -173,35 +173,61 @@ func candidates() ([]candidate, error) {
 // sharedRange is the range for carrier-grade NAT (RFC 6598). Some clouds assign pod addresses from it.
 var sharedRange = netip.MustParsePrefix("100.64.0.0/10")
 
-// choose picks the private address to advertise: the source address of the default route, or else the only private
-// address. It fails rather than guess among several, because it might pick a bridge address such as Docker's, which is
-// the same on every host and useless to other members. On a host with only IPv6, a global address will do if there is
-// no private one, because such networks usually assign nothing else.
+// engineBridge matches the names that Docker, Podman, nerdctl, LXC, LXD, Incus and libvirt give to their bridges. Such
+// a bridge leads only to this host's guests, and often has the same address on every host. Being a bridge proves
+// nothing, because a host's real network may be on one too.
+var engineBridge = regexp.MustCompile(
+	`^(docker_gwbridge|br-[0-9a-f]{12}|(docker|podman|cni-podman|nerdctl|lxcbr|lxdbr|incusbr|virbr)\d+)$`)
+
+func (c candidate) isOnEngineBridge() bool { return engineBridge.MatchString(c.iface) }
+
+// choose picks the address to advertise. The parameter out is the source address of the default route. The first of
+// these that exists wins:
+//
+//  1. out, if it is usable;
+//  2. the only usable address, even on an engine's bridge;
+//  3. the same two, as if the host had no engine's bridge.
+//
+// Otherwise choose fails rather than guess. The table in guard/gossipguard/address_linux_test.go has the result for
+// each kind of machine.
 func choose(found []candidate, out netip.Addr, allow6 bool) (netip.Addr, error) {
-	var private, all []netip.Addr
-	for _, c := range found {
-		all = append(all, c.addr)
-		if (c.addr.IsPrivate() || sharedRange.Contains(c.addr)) && (c.addr.Is4() || allow6 || onlyIPv6(found)) {
-			private = append(private, c.addr)
+	withoutBridges := slices.DeleteFunc(slices.Clone(found), candidate.isOnEngineBridge)
+	for _, among := range [][]candidate{found, withoutBridges} {
+		switch choices := usable(among, allow6); {
+		case hasAddress(choices, out):
+			return out, nil
+		case len(choices) == 1:
+			return choices[0].addr, nil
 		}
-	}
-	usable := private
-	if len(private) == 0 && onlyIPv6(found) {
-		usable = all
-	}
-	if slices.Contains(usable, out) {
-		return out, nil
-	}
-	if len(usable) == 1 {
-		return usable[0], nil
 	}
 	return netip.Addr{},
 		errors.New("gossip.advertise is not set and can't be derived, since gossip.bind names every interface and " +
-			describe(found, len(private)) + "; set gossip.advertise to the host:port at which other members reach this " +
-			"node (in Go: cluster.Config.Gossip.Advertise)")
+			describe(found, allow6) + "; set gossip.advertise to the host:port at which other members " +
+			"reach this node (in Go: cluster.Config.Gossip.Advertise)")
 }
 
-func describe(found []candidate, private int) string {
+// usable returns the candidates that may be advertised, which are the private ones. On a host with only IPv6, the
+// global ones will do if there is no private one, because such networks usually assign nothing else.
+func usable(found []candidate, allow6 bool) []candidate {
+	private := privateAmong(found, allow6)
+	if len(private) == 0 && onlyIPv6(found) {
+		return found
+	}
+	return private
+}
+
+func privateAmong(found []candidate, allow6 bool) (private []candidate) {
+	for _, c := range found {
+		isPrivate := c.addr.IsPrivate() || sharedRange.Contains(c.addr)
+		isInFamily := c.addr.Is4() || allow6 || onlyIPv6(found)
+		if isPrivate && isInFamily {
+			private = append(private, c)
+		}
+	}
+	return private
+}
+
+func describe(found []candidate, allow6 bool) string {
 	if len(found) == 0 {
 		return "none of them has an address"
 	}
@@ -210,7 +236,7 @@ func describe(found []candidate, private int) string {
 		list[i] = c.addr.String() + " (" + c.iface + ")"
 	}
 	verb := "none of these is usable and private"
-	if private > 1 {
+	if len(privateAmong(found, allow6)) > 1 {
 		verb = "several of these are private"
 	}
 	return verb + ": " + strings.Join(list, ", ")

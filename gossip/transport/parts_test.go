@@ -44,6 +44,7 @@ func TestChooseAdvertise(t *testing.T) {
 		}
 		return found
 	}
+	docker := candidate{iface: "docker0", addr: netip.MustParseAddr("172.17.0.1")}
 	for _, c := range []struct {
 		name  string
 		found []candidate
@@ -56,6 +57,8 @@ func TestChooseAdvertise(t *testing.T) {
 		{"a pod in the shared range", addrs("100.64.3.4"), "100.64.3.4", false, "100.64.3.4"},
 		{"several and no hint", addrs("172.17.0.1", "10.0.0.5", "203.0.113.9"), "203.0.113.9", false,
 			"several of these are private: 172.17.0.1 (if1), 10.0.0.5 (if1), 203.0.113.9 (if2)"},
+		{"the only one beside Docker's", append(addrs("10.0.0.5"), docker), "", false, "10.0.0.5"},
+		{"Docker's alone", append(addrs("203.0.113.9"), docker), "203.0.113.9", false, "172.17.0.1"},
 		{"public only", addrs("203.0.113.9"), "203.0.113.9", false, "none of these is usable and private: 203.0.113.9"},
 		{"only IPv6", addrs("fd00::2"), "", false, "fd00::2"},
 		{"only global IPv6", addrs("2001:db8::2", "2001:db8::3"), "2001:db8::3", false, "2001:db8::3"},

@@ -59,12 +59,12 @@ var machines = []machine{
 	{name: "rented behind NAT", has: []string{docker, "eth0 10.0.0.5/24 default"}, want: both("10.0.0.5:7946")},
 	{name: "rented", has: []string{public, private}, want: both("10.0.0.5:7946")},
 	{name: "rented with idle Docker", has: []string{public, private, docker + " idle"}, want: both("10.0.0.5:7946")},
-	{name: "rented with Docker", has: []string{public, docker, private}, want: noChoice},
-	{name: "rented with Docker and no default route", has: []string{private, docker}, want: noChoice},
+	{name: "rented with Docker", has: []string{public, docker, private}, want: both("10.0.0.5:7946")},
+	{name: "rented with Docker and no default route", has: []string{private, docker}, want: both("10.0.0.5:7946")},
 	{
 		name: "rented with both families and Docker",
 		has:  []string{"eth0 203.0.113.9/24 2001:db8::9/64 default", private + " fd00::5/64", docker + " fd01::1/64"},
-		want: noChoice,
+		want: both("10.0.0.5:7946"),
 	},
 	{name: "rented with two private networks", has: []string{public, private, "eth2 10.1.0.5/24"}, want: noChoice},
 	{
@@ -90,15 +90,15 @@ var machines = []machine{
 		want: both("10.8.0.2:7946"),
 	},
 	{name: "public with WireGuard", has: []string{public, wireGuard}, want: both("10.8.0.2:7946")},
-	{name: "public with WireGuard and Docker", has: []string{public, wireGuard, docker}, want: noChoice},
-	{name: "public with Tailscale and Docker", has: []string{public, tailscale, docker}, want: noChoice},
+	{name: "public with WireGuard and Docker", has: []string{public, wireGuard, docker}, want: both("10.8.0.2:7946")},
+	{name: "public with Tailscale and Docker", has: []string{public, tailscale, docker}, want: both("100.100.1.2:7946")},
 	{name: "rented with Tailscale and Docker", has: []string{public, private, tailscale, docker}, want: noChoice},
 
 	// Several bridges
 	{
 		name: "rented with Compose and Swarm",
 		has:  []string{public, private, docker, compose, "docker_gwbridge 172.19.0.1/16"},
-		want: noChoice,
+		want: both("10.0.0.5:7946"),
 	},
 	{
 		name: "rented with other engines",
@@ -106,9 +106,12 @@ var machines = []machine{
 			public, private, libvirt, "podman0 10.88.0.1/16", "cni-podman1 10.89.0.1/24", "nerdctl0 10.4.0.1/24",
 			"lxcbr0 10.0.3.1/24", "lxdbr0 10.5.0.1/24", "incusbr0 10.6.0.1/24",
 		},
-		want: noChoice,
+		want: both("10.0.0.5:7946"),
 	},
-	{name: "private network on a bridge", has: []string{public, "br-lan 10.0.0.5/24", docker}, want: noChoice},
+	{
+		name: "private network on a bridge", has: []string{public, "br-lan 10.0.0.5/24", docker},
+		want: both("10.0.0.5:7946"),
+	},
 	{name: "rented with an unknown bridge", has: []string{public, private, "br0 172.30.0.1/16"}, want: noChoice},
 	{
 		name: "default route on an engine's bridge", has: []string{private, "lxdbr0 10.5.0.1/24 default"},
@@ -125,11 +128,14 @@ var machines = []machine{
 	{name: "public and private IPv6", has: []string{publicIPv6, "eth1 fd00::5/64"}, want: both("[fd00::5]:7946")},
 	{
 		name: "IPv6 with Docker on IPv6", has: []string{publicIPv6, "eth1 fd00::5/64", "docker0 fd01::1/64"},
-		want: noChoice,
+		want: both("[fd00::5]:7946"),
 	},
 	{name: "IPv6 with Docker", has: []string{publicIPv6, "eth1 fd00::5/64", docker}, want: both("172.17.0.1:7946")},
-	{name: "IPv6 with Compose", has: []string{publicIPv6, "eth1 fd00::5/64", docker, compose}, want: noChoice},
-	{name: "public IPv6 with Compose", has: []string{publicIPv6, docker, compose}, want: noChoice},
+	{
+		name: "IPv6 with Compose", has: []string{publicIPv6, "eth1 fd00::5/64", docker, compose},
+		want: both("[fd00::5]:7946"),
+	},
+	{name: "public IPv6 with Compose", has: []string{publicIPv6, docker, compose}, want: both("[2001:db8::9]:7946")},
 
 	// Seeds show the way.
 	{
@@ -166,15 +172,15 @@ var machines = []machine{
 	{name: "no netlink", has: []string{wifi}, forbidsNetlink: true, want: noChoice},
 	{
 		name: "no netlink and advertised", has: []string{private}, forbidsNetlink: true, advertise: "10.0.0.5",
-		want: outcomes{database: fails, memory: "10.0.0.5:7946"},
+		want: both("10.0.0.5:7946"),
 	},
 	{
 		name: "no netlink and IPv6 advertised", has: []string{publicIPv6}, forbidsNetlink: true, advertise: "2001:db8::9",
-		want: outcomes{database: fails, memory: "[2001:db8::9]:7946"},
+		want: both("[2001:db8::9]:7946"),
 	},
 	{
 		name: "no netlink and a port bound", has: []string{private}, forbidsNetlink: true,
-		bind: ":7000", advertise: "10.0.0.5", want: both(fails),
+		bind: ":7000", advertise: "10.0.0.5", want: both("10.0.0.5:7000"),
 	},
 	{
 		name: "no netlink and an address bound", has: []string{private}, forbidsNetlink: true, bind: "10.0.0.5",
