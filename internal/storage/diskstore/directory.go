@@ -3,6 +3,7 @@ package diskstore
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -53,6 +54,11 @@ func isHeld(err error) bool {
 		if errors.Is(err, sharingViolation) {
 			return true
 		}
+	}
+	// POSIX lets fcntl report a held lock as EAGAIN or as EACCES. But EACCES with a path comes from opening the lock
+	// file, and means that the permission is missing.
+	if _, isFromOpening := errors.AsType[*os.PathError](err); isFromOpening {
+		return false
 	}
 	byOtherProcess := errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EACCES)
 	return byOtherProcess || strings.Contains(err.Error(), "lock held by current process")
