@@ -54,3 +54,53 @@ func TestDatabaseFaultsRentedMachines(t *testing.T) {
 	}
 	f.awaitFastLogouts(replicas...)
 }
+
+// Each new process starts before the old one ends, as with tableflip. The firewalls open only the usual port.
+func TestDatabaseFaultsOverlappingRestart(t *testing.T) {
+	site.OnlyLong(t)
+	t.Parallel()
+	for name, advertises := range map[string]bool{"no setting": false, "an advertised address": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFleet(t, sqltest.Postgres)
+			start := func(host int, env ...string) {
+				if advertises {
+					env = append(env, "RESCIND_GOSSIP_ADVERTISE="+f.hosts[host].IP)
+				}
+				awaitReady(f.startUnconfigured(host, env...))
+			}
+			restartAll := func(env ...string) {
+				for host := range 2 {
+					old := f.replicas[host]
+					start(host, env...)
+					old.Stop()
+				}
+			}
+			replicas := f.replicas[:2]
+			f.openOnly(site.GossipPort)
+			start(0)
+			start(1)
+			f.awaitFastLogouts(replicas...)
+
+			restartAll()
+			awaitLine(replicas, slowWarning, "the usual port 7946 was taken", "ip_local_port_range", "RESCIND_NATS_URL")
+			f.openOnly(site.GossipPort + ", 32768-60999") // This is the default of that range.
+			f.awaitFastLogouts(replicas...)
+
+			f.openOnly(site.GossipPort)
+			nats := f.AddNATS().Variable()
+			restartAll(nats) // The usual port is free now.
+			restartAll(nats)
+			awaitLine(replicas, "cannot use its usual address", "address already in use")
+			f.awaitFastLogouts(replicas...)
+		})
+	}
+}
+
+// openOnly gives the replicas' hosts a firewall that admits these ports, and the answers to the host's own packets.
+func (f *fleet) openOnly(ports string) {
+	for _, host := range f.hosts[:fleetSize] {
+		host.Filter("ct state established,related accept",
+			"tcp dport {"+ports+"} accept", "udp dport {"+ports+"} accept", "drop")
+	}
+}

@@ -156,7 +156,7 @@ var machines = []machine{
 	{name: "port taken and no choice", has: []string{public}, isPortTaken: true, want: noChoice},
 	{
 		name: "port taken and advertised", has: []string{public}, isPortTaken: true, advertise: "203.0.113.9:7946",
-		want: both(fails),
+		want: outcomes{database: "203.0.113.9:random", memory: fails},
 	},
 	{
 		name: "port taken and forwarded", has: []string{public}, isPortTaken: true, advertise: "203.0.113.1:7000",

@@ -23,6 +23,7 @@ import (
 //	database_readiness.go  readiness and staleness, also beside members that have another store
 //	database_peers.go      whose messages count, with database_greeter.go for NATS
 //	database_join.go       dials the registered replicas; database_unresponsive.go warns if they do not answer
+//	database_port.go       finds a port for gossip
 //	database_fleet.go      large fleets, with database_fleetacks.go
 //	database_heldacks.go   a parent acknowledges for its followers
 //	database_settings.go   the stored key, and the recorded settings

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/fleet"
 	"rescind/internal/network/delivery"
 	"rescind/internal/retry"
 	"rescind/internal/storage/sqllog"
@@ -128,39 +127,4 @@ func (p *joinPlanner) targetsInLargeFleet(now time.Duration, isChosen bool) (tar
 	p.misses = misses
 	p.checkedAt = now
 	return targets
-}
-
-// withGossip returns drivers whose gossip finds a port by itself, and knows the fleet's size.
-func (d *databaseBackend) withGossip(drivers Drivers) Drivers {
-	open := drivers.OpenMemberlist
-	drivers.OpenMemberlist = func(e Endpoint, options MemberlistOptions) (Memberlist, error) {
-		var failure error
-		for _, options.Bind = range options.binds() {
-			list, err := open(e, options)
-			if err != nil {
-				failure = err
-				continue
-			}
-
-			if failure != nil { // That is harmless while all replicas share a host. Otherwise watchReplicas warns.
-				d.log.Info("gossip cannot use its usual address", "advertised", list.Advertised(), "cause", failure)
-			}
-			fleet.Attach(list, d.fleet)
-			return list, nil
-		}
-		return nil, failure
-	}
-	return drivers
-}
-
-// binds returns the addresses on which gossip tries to listen, in order. Loopback is for a host that has no address to
-// advertise.
-func (g *Gossip) binds() []string {
-	switch {
-	case g.Bind != "":
-		return []string{g.Bind}
-	case g.Advertise != "":
-		return []string{":7946"}
-	}
-	return []string{":7946", ":0", "127.0.0.1:0"}
 }

@@ -171,7 +171,8 @@ func (d *databaseBackend) watchReplicas(ctx context.Context) {
 func (d *databaseBackend) warnOfUnresponsive(replicas []sqllog.Peer) {
 	named := replicas[0]
 	own := d.gossipAddress()
-	cure := cureBetween(own, named.Address)
+	namesPort := own != "" && d.cfg.Gossip.namesPort()
+	cure := cureBetween(own, named.Address, namesPort)
 	if nats := d.network.nats; nats != nil && !nats.Status().Connected {
 		cure = "restore this replica's connection to NATS; the lines that begin with nats: say why it fails"
 	}
@@ -184,21 +185,31 @@ func (d *databaseBackend) warnOfUnresponsive(replicas []sqllog.Peer) {
 		"cure", cure)
 }
 
-// cureBetween says how to connect two replicas that advertise these addresses. An empty address means no gossip.
-func cureBetween(own, other string) string {
+// cureBetween says how to connect two replicas that advertise these addresses. An empty address means no gossip. The
+// parameter namesPort is true if this replica's settings decide its port. The other replica's settings are unknown.
+func cureBetween(own, other string, namesPort bool) string {
 	const (
 		advertise = "set gossip.advertise (RESCIND_GOSSIP_ADVERTISE) at each replica to the host:port at which the " +
 			"others reach it"
 		openPort = "open the gossip port between the replicas, for TCP and UDP"
 		useNATS  = "connect every replica to the same NATS (RESCIND_NATS_URL)"
+
+		portWasTaken = "the usual port " + usualPort + " was taken when it started, as in a restart that overlaps"
+		openRange    = "open the range of random ports between the replicas too, for TCP and UDP (on Linux, " +
+			"net.ipv4.ip_local_port_range); or " + useNATS
 	)
 	switch {
 	case own == "" || other == "":
 		return "give all replicas a common transport: " + useNATS + ", or let all gossip by removing " +
 			"RESCIND_GOSSIP_OFF; package sqlguard has no transport, so use gossipguard instead"
-	case own == other, netpolicy.IsLoopback(own), netpolicy.IsLoopback(other):
+	case hostOf(own) == hostOf(other), netpolicy.IsLoopback(own), netpolicy.IsLoopback(other):
 		return "an address on loopback or on a host's own bridge is of no use to other hosts, so " + advertise +
 			", and " + openPort + "; or " + useNATS
+	case !namesPort && !hasPort(own, usualPort):
+		return "this replica has a random port, because " + portWasTaken + "; " + openRange
+	case !namesPort && !hasPort(other, usualPort):
+		return "unless its settings name a port, the other replica has a random one, because " + portWasTaken + "; " +
+			openRange
 	}
 	return openPort + "; if an address is wrong, " + advertise + "; or " + useNATS
 }
