@@ -31,6 +31,16 @@ need_go_tool() { # PACKAGE@VERSION
   GOBIN="$CI_TEMP/bin" go install "$1" || skip "$1 can't be installed"
 }
 
+# need_newest_go puts the latest release of Go on the PATH. It stays in the module cache for the next run.
+need_newest_go() {
+  local version root
+  version=$(go list -C "$CI_TEMP" -m -f '{{.Version}}' go@latest) || skip "the latest release of Go is unknown"
+  root=$(GOTOOLCHAIN=go$version go env GOROOT) || skip "Go $version can't be downloaded"
+  export PATH=$root/bin:$PATH GOTOOLCHAIN=local
+  unset GOROOT
+  go version
+}
+
 # need_conda puts packages of conda-forge on the PATH. They stay in the user's cache for the next run.
 need_conda() { # PACKAGE ...
   local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/rescind/programs/${1//[>=]/-}

@@ -21,6 +21,12 @@ tests() {
   return $code
 }
 
+# newest_go runs the README's tests with the latest release of Go, which the go command downloads.
+newest_go() {
+  need_newest_go
+  reported go test work
+}
+
 # system_tests runs the tests of e2e that need no flag. Those in network namespaces have steps of their own. The
 # step benchmarks runs those of the command bench, which keep both processors busy for minutes.
 system_tests() { reported go test -C e2e -count=1 -timeout 20m $(go list -C e2e ./... | grep -v '/bench$'); }
