@@ -7,6 +7,8 @@
 //
 //	go test -C e2e ./database -v -timeout 1h -run DatabaseFaults -faults long -faults.seed 7 -faults.for 10m
 //
+// The tests in machines_test.go check that gossip finds its way on rented machines, and after restarts that overlap.
+//
 // A seed fixes the faults, but not their timing. A replica states its own staleness with each answer, and measures a
 // wait in ticks of its own, which stop while the process does not run. So no verdict depends on the machine's speed.
 //
