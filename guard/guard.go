@@ -45,6 +45,7 @@ type Node interface {
 type Guard struct {
 	//lint:ignore U1000 host.Of reaches this field.
 	sessionHost
+	typeName
 
 	node      Node
 	issuer    token.TrustedIssuer

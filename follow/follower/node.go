@@ -24,6 +24,8 @@ import (
 
 // Node is a follower: an in-memory replica of a cluster's revocations. All its methods are safe for concurrent use.
 type Node struct {
+	typeName
+
 	cfg       Config // cfg.Policy is the initial policy; replica has the current one
 	set       *filter.Set
 	replica   *replica.Replica          // wraps set

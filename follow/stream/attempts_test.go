@@ -44,7 +44,7 @@ func TestDialsOfOneAddressOverlap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := listenInMemory(t)
-		server, err := Serve(&deadFirst{Listener: l, t: t}, newSite(t, nil).server.cfg)
+		server, err := Serve(&deadFirst{Listener: l, t: t}, *newSite(t, nil).server.cfg)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,7 +24,7 @@ const (
 // Keys are the credentials with which a node takes part in a cluster's feed. They are derived from the cluster's
 // secret, and do not reveal it.
 type Keys struct {
-	Digests [32]byte // the key for the digests of revocations
+	Digests [32]byte `json:"-"` // the key for the digests of revocations
 
 	child  [ed25519.SeedSize]byte
 	parent ed25519.PublicKey // the public key that all parents of the cluster share
@@ -36,6 +36,12 @@ type Keys struct {
 	// isOutgoing says that the next step of the rotation retires the key in also. Only DeriveKeys knows that.
 	isOutgoing bool
 }
+
+// String hides the keys from fmt.
+func (Keys) String() string { return "stream.Keys" }
+
+// GoString hides the keys from fmt's %#v.
+func (k Keys) GoString() string { return k.String() }
 
 // DeriveKeys returns the keys of a cluster, for followers, relays and members. key is
 // cluster.Config.Key.

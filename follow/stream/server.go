@@ -85,7 +85,7 @@ type ServerConfig struct {
 
 // Server is the parent's side of the feed on one listener.
 type Server struct {
-	cfg      ServerConfig
+	cfg      *ServerConfig // This is a pointer, so that fmt does not print the keys.
 	listener net.Listener
 	settings *tls.Config
 	lobby    *lobby
@@ -120,7 +120,7 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 		cfg.Logger = slog.Default()
 	}
 	s := &Server{
-		cfg: cfg, listener: l, settings: settings, log: cfg.Logger, entered: make(chan struct{}, 1),
+		cfg: &cfg, listener: l, settings: settings, log: cfg.Logger, entered: make(chan struct{}, 1),
 		logLimit: telemetry.LogLimiter{Period: refusalWait},
 		lobby:    newLobby(cfg.Logger),
 		writes:   limiter(cfg.WritesPerSecond),

@@ -41,6 +41,7 @@ func (m *Memberlist) listen(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("prepare the keys of path checks: %w", err)
 	}
+	m.cfg.Keys = nil // Only the rings keep the keys, so that fmt does not print them.
 	m.paths = newPaths(ring)
 	m.listLog = debugLog(m.log, m.counters.countUnknownKey)
 	if m.transport, err = newTransport(ctx, bind, plain, m.cfg.MaxStreamBytes, m.log, m.receive); err != nil {

@@ -129,6 +129,7 @@ func NewNATS(cfg NATSConfig) (*NATS, error) {
 	if err := dialer.Check(); err != nil {
 		return nil, fmt.Errorf("nats: %s", natsconn.Redact(err.Error()))
 	}
+	cfg.URL = "" // Only the dialer keeps the URL, so that fmt does not print its password.
 
 	ctx, stop := context.WithCancel(context.Background())
 	n := &NATS{

@@ -20,6 +20,7 @@ import (
 type Node struct {
 	//lint:ignore U1000 sessionstore.Of reaches this field.
 	sessionRows
+	typeName
 
 	// The configuration at start. SetPolicy does not update it; state.currentPolicy has the current settings.
 	cfg      Config

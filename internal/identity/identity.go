@@ -24,8 +24,8 @@ const (
 
 // Key is a data directory's signing key. The zero value means no key.
 type Key struct {
-	private ed25519.PrivateKey
-	x25519  *ecdh.PrivateKey // This is the same key for Shared.
+	private *ed25519.PrivateKey // This is a pointer, so that fmt does not print the key.
+	x25519  *ecdh.PrivateKey    // This is the same key for Shared.
 	public  [PublicSize]byte
 	origin  uint64
 }
@@ -43,7 +43,7 @@ func New() Key {
 
 // Of returns the key that is made from a seed.
 func Of(seed [SeedSize]byte) Key {
-	k := Key{private: ed25519.NewKeyFromSeed(seed[:]), x25519: x25519Of(seed)}
+	k := Key{private: new(ed25519.NewKeyFromSeed(seed[:])), x25519: x25519Of(seed)}
 	k.public = [PublicSize]byte(k.private.Public().(ed25519.PublicKey))
 	k.origin = OriginOf(k.public)
 	return k
@@ -62,7 +62,7 @@ func (k Key) Public() [PublicSize]byte { return k.public }
 func (k Key) Origin() uint64 { return k.origin }
 
 // Sign signs a message.
-func (k Key) Sign(msg []byte) [SigSize]byte { return [SigSize]byte(ed25519.Sign(k.private, msg)) }
+func (k Key) Sign(msg []byte) [SigSize]byte { return [SigSize]byte(ed25519.Sign(*k.private, msg)) }
 
 // OriginOf returns the origin of a public key.
 func OriginOf(public [PublicSize]byte) uint64 {

@@ -93,7 +93,7 @@ func (e *Encrypter) Encrypt(signed string) string {
 }
 
 // String hides the keys from fmt.
-func (e *Encrypter) String() string { return "jwe.Encrypter(redacted)" }
+func (e Encrypter) String() string { return "jwe.Encrypter(redacted)" }
 
 // GoString hides the keys from fmt's %#v.
-func (e *Encrypter) GoString() string { return e.String() }
+func (e Encrypter) GoString() string { return e.String() }

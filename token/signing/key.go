@@ -25,6 +25,12 @@ type Key struct {
 	until rescind.Millis // when its last token expires; 0 if it has no successor yet
 }
 
+// String hides the private key from fmt.
+func (Key) String() string { return "signing.Key" }
+
+// GoString hides the private key from fmt's %#v.
+func (k Key) GoString() string { return k.String() }
+
 // ID returns the kid.
 func (k *Key) ID() string { return k.kid }
 

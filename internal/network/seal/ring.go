@@ -68,7 +68,7 @@ func find(sealers []*Sealer, key [32]byte) *Sealer {
 // SecretsOf returns the cluster's name and the keys of r. It is not a method, because programs can reach those.
 func SecretsOf(r *Ring) (cluster string, keys [][32]byte) {
 	for _, s := range *r.sealers.Load() {
-		keys = append(keys, s.key)
+		keys = append(keys, *s.key)
 	}
 	return r.cluster, keys
 }

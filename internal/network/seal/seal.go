@@ -56,7 +56,7 @@ var (
 // Sealer encrypts and authenticates messages. The package documentation states its guarantees. It is safe for
 // concurrent use.
 type Sealer struct {
-	key     [32]byte
+	key     *[32]byte // This is a pointer, so that fmt does not print the key.
 	cluster string
 
 	// The cipher for outgoing messages is derived from this Sealer's salt. No nonce repeats under it, because the
@@ -74,7 +74,7 @@ func NewSealer(key [32]byte, cluster string) (*Sealer, error) {
 	if cluster == "" || len(cluster) > delivery.MaxCluster {
 		return nil, fmt.Errorf("encrypt for cluster %.64q: its name must have 1 to %d bytes", cluster, delivery.MaxCluster)
 	}
-	s := &Sealer{key: key, cluster: cluster, known: newKnownSalts()}
+	s := &Sealer{key: &key, cluster: cluster, known: newKnownSalts()}
 	rand.Read(s.salt[:]) // Read never returns an error. It crashes the process instead.
 	var err error
 	if s.own, err = s.derive(s.salt); err != nil {

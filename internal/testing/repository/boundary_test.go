@@ -27,6 +27,9 @@ var allowedNames = map[string]string{
 
 	"gossip/transport.NATSConfig.Group": "The engine gives the replicas with a stored key subjects of their own.",
 
+	"follow/stream.Keys.String":   "It hides the keys from fmt.",
+	"follow/stream.Keys.GoString": "It hides the keys from fmt.",
+
 	"follow/follower.Config.StrictChecks":  "Applications choose strict checks with it.",
 	"internal/replica.Policy.StrictChecks": "Applications set it as follower.Policy.StrictChecks.",
 

@@ -183,6 +183,7 @@ var linkPebble = []struct {
 	{"They restart a follower's parent on its disk.", []string{"follow/follower/integration", "guard/followguard"}},
 	{"They run members with disks and with JetStream against NATS servers.", []string{"internal/testing/natstest"}},
 	{"They measure members or commits on real disks.", []string{"bench/...", "internal/storage/sharedlog"}},
+	{"They print the values of every public package.", []string{"internal/testing/leaks"}},
 	{"They test the outbox of security events on a disk.", []string{"httpapi/ssf"}},
 	{"They import httpapi, whose released Config names package ssf, and ssf.OpenLog opens Pebble.", []string{
 		"httpapi", "httpapi/access", "httpapi/admin", "httpapi/extauthz", "httpapi/forwardauth", "httpapi/metrics",

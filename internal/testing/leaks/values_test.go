@@ -1,0 +1,242 @@
+package leaks_test
+
+import (
+	"crypto/ed25519"
+	"encoding/hex"
+	"log/slog"
+	"net"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/filter"
+	"rescind/follow"
+	"rescind/follow/follower"
+	"rescind/follow/stream"
+	"rescind/gossip"
+	"rescind/gossip/transport"
+	"rescind/guard"
+	"rescind/guard/auto"
+	"rescind/guard/followguard"
+	"rescind/guard/gossipguard"
+	"rescind/guard/sessions"
+	"rescind/httpapi"
+	"rescind/httpapi/access"
+	"rescind/internal/engine"
+	"rescind/internal/identity"
+	"rescind/internal/keys"
+	"rescind/internal/testing/leaks"
+	"rescind/internal/testing/proc"
+	"rescind/rescindtest"
+	"rescind/token"
+	"rescind/token/issuer"
+	"rescind/token/jwe"
+	"rescind/token/jwks"
+	"rescind/token/signing"
+)
+
+var silent = slog.New(slog.DiscardHandler)
+
+func must[T any](v T, err error) func(*testing.T) T {
+	return func(t *testing.T) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+}
+
+// bed builds values, and plants a different secret in every place that takes one.
+type bed struct {
+	t       *testing.T
+	secrets map[string][]byte // The keys say where each secret is.
+}
+
+func (b *bed) plant(purpose string) []byte {
+	b.secrets[purpose] = []byte(leaks.Secret(purpose))
+	return slices.Clone(b.secrets[purpose])
+}
+
+// values returns the values that hold secrets. Each one is closed, so that a copy races with nothing.
+func (b *bed) values() []any {
+	return slices.Concat(b.guards(), b.nodes(), b.tokens(), b.feed(), b.transports())
+}
+
+func (b *bed) decryptionKeys(purpose string) []jwe.Key {
+	return []jwe.Key{{KeyID: "a", Algorithm: "dir", Encryption: "A256GCM", Key: b.plant(purpose)}}
+}
+
+// absent returns an address on loopback at which nothing listens.
+func (b *bed) absent() string { return must(proc.FreeAddr())(b.t) }
+
+func (b *bed) guardConfig(variables map[string]string) guard.Config {
+	return guard.Config{
+		Secret:        b.plant("the signing secret"),
+		OtherSecrets:  [][]byte{b.plant("another signing secret")},
+		RefreshSecret: b.plant("the refresh secret"),
+		Issuer:        token.TrustedIssuer{DecryptionKeys: b.decryptionKeys("a guard's decryption key")},
+		Lifetime:      time.Hour,
+		Getenv:        func(name string) string { return variables[name] },
+		Logger:        silent,
+	}
+}
+
+func (b *bed) guards() (values []any) {
+	t := b.t
+	cfg := b.guardConfig(map[string]string{
+		"RESCIND_CLUSTER_KEY":   hex.EncodeToString(b.plant("a guard's cluster key")),
+		"RESCIND_GOSSIP_BIND":   "127.0.0.1:0",
+		"RESCIND_CLUSTER_ALONE": "true",
+	})
+	alone := b.guardConfig(map[string]string{"RESCIND_CLUSTER_FOLLOW": "none"})
+	for _, g := range []*guard.Guard{
+		must(gossipguard.Open(t.Context(), cfg))(t),
+		must(auto.Open(t.Context(), cfg))(t),
+		must(followguard.Open(t.Context(), alone))(t),
+	} {
+		defer g.Close()
+		values = append(values, g, g.Node(), g.Verifier())
+	}
+
+	cfg.RefreshSecret = nil
+	cfg.Issuer.DecryptionKeys = nil
+	cfg.Getenv = nil
+	g := must(guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg))(t)
+	defer g.Close()
+	manager := must(sessions.New(t.Context(), g, sessions.Config{}))(t)
+	tokens := must(manager.Login(t.Context(), "alice", sessions.Options{}))(t)
+	b.secrets["an access token's signature"] = []byte(tokens.AccessToken[strings.LastIndex(tokens.AccessToken, "."):])
+	verified := must(g.Check(t.Context(), tokens.AccessToken))(t)
+
+	request := httptest.NewRequest("POST", "/logout", nil)
+	request.Header.Set("Authorization", "Bearer "+tokens.AccessToken)
+	logout := must(token.Places(nil).ReadLogout(httptest.NewRecorder(), request))(t)
+	return append(values, g.Node(), manager, verified, (*token.Inspected)(verified), &logout)
+}
+
+func (b *bed) nodes() []any {
+	t := b.t
+	key := b.plant("a node's cluster key")
+	digests := keys.OfDigests(key, "shop")
+	b.secrets["the key of a node's digests"] = digests[:]
+	node := must(cluster.Start(cluster.Config{
+		Cluster:       "shop",
+		Key:           key,
+		TransportKeys: [][]byte{b.plant("a transport key")},
+		TokenSecrets:  [][]byte{b.plant("a node's token secret")},
+		Memory:        &cluster.Memory{},
+		Gossip:        &cluster.Gossip{Bind: "127.0.0.1:0"},
+		NATS:          &cluster.NATS{URL: "nats://app:" + string(b.plant("a node's NATS password")) + "@" + b.absent()},
+		Logger:        silent,
+	}))(t)
+	defer node.Close()
+
+	verifier := must(token.NewVerifier(t.Context(), token.VerifierConfig{
+		Issuers: []token.TrustedIssuer{{
+			Issuer:           "app",
+			Algorithms:       []string{"HS256"},
+			HS256Secret:      b.plant("a verifier's secret"),
+			HS256MoreSecrets: [][]byte{b.plant("a verifier's further secret")},
+			DecryptionKeys:   b.decryptionKeys("a verifier's decryption key"),
+		}},
+		Checker: node,
+		Logger:  silent,
+	}))(t)
+	defer verifier.Close()
+
+	adminToken := b.plant("the admin token")
+	api := must(httpapi.New(httpapi.Config{Node: node, Verifier: verifier, AdminToken: adminToken, Logger: silent}))(t)
+	defer api.Drain()
+	rules := must(access.New(access.Config{AdminToken: adminToken, Verifier: verifier, Logger: silent}, nil))(t)
+	return []any{
+		node, (*engine.Node)(node), new(node.Status()), verifier, api, rules,
+		&httpapi.Config{Node: node, Verifier: verifier},
+		filter.New(filter.Options{Key: digests}),
+	}
+}
+
+func (b *bed) tokens() []any {
+	t := b.t
+	private := ed25519.NewKeyFromSeed(b.plant("a private key"))
+	set := must(signing.New(signing.External{Signer: private}))(t)
+	encryption := b.decryptionKeys("an encryption key")
+	node := rescindtest.NewNode(time.Now)
+	own := must(issuer.New(issuer.Config{
+		Issuer:         "https://login.example",
+		Audience:       []string{"api"},
+		Keys:           set,
+		EncryptionKeys: encryption,
+		Checker:        node,
+		Revoker:        node,
+		Logger:         silent,
+	}))(t)
+
+	url := "https://" + b.absent() + "/keys?key=" + string(b.plant("the query of a key set's URL"))
+	remote := must(jwks.NewRemote(url, jwks.RemoteConfig{Logger: silent}))(t)
+	defer remote.Halt()
+	return []any{
+		set, set.Signer(rescind.Millis(time.Now().UnixMilli())), own, remote,
+		&encryption[0], must(jwe.NewEncrypter(encryption))(t), &jwe.Keys{{Key: encryption[0], Issuer: "app"}},
+		&token.TrustedIssuer{DecryptionKeys: encryption},
+	}
+}
+
+func (b *bed) feed() []any {
+	t := b.t
+	key := b.plant("a feed's cluster key")
+	derived := stream.DeriveKeys(key, "shop")
+	b.secrets["the key of a feed's digests"] = derived.Digests[:]
+	b.secrets["a relay's key"] = []byte(strings.TrimPrefix(derived.RelayText(), "rescind-relay-1:"))
+	for _, side := range []string{"parent", "child"} {
+		seed := keys.Derive(key, "feed "+side+" of shop")
+		b.secrets["the private key of a "+side] = seed[:]
+	}
+
+	addresses := []string{b.absent()}
+	node := must(follower.Start(follower.Config{Parents: addresses, Key: derived.RelayText(), Logger: silent}))(t)
+	defer node.Close()
+
+	cfg := stream.ServerConfig{Feed: follow.NewFeed(follow.FeedConfig{}), Keys: derived, Logger: silent}
+	server := must(stream.Serve(must(net.Listen("tcp", "127.0.0.1:0"))(t), cfg))(t)
+	defer server.Close()
+	dialer := must(stream.NewDialer(addresses, derived))(t)
+	return []any{&derived, node, server, dialer, &stream.ServerConfig{Keys: derived}}
+}
+
+func (b *bed) transports() []any {
+	t := b.t
+	ignore := func(string, []byte) {}
+	members := must(transport.NewMemberlist(transport.MemberlistConfig{
+		Cluster: "shop",
+		Name:    "a",
+		Node:    1,
+		Bind:    "127.0.0.1:0",
+		Keys:    [][]byte{b.plant("memberlist's key")},
+		Handler: ignore,
+		Logger:  silent,
+	}))(t)
+	defer members.Close(t.Context())
+
+	nats := must(transport.NewNATS(transport.NATSConfig{
+		Cluster: "shop",
+		Name:    "a",
+		Node:    1,
+		URL:     "nats://app:" + string(b.plant("a transport's NATS password")) + "@" + b.absent(),
+		Handler: ignore,
+		Logger:  silent,
+	}))(t)
+	defer nats.Close(t.Context())
+
+	key := identity.Of([32]byte(b.plant("a member's private key")))
+	cfg := gossip.Config{Origin: gossip.Origin(key.Origin()), Key: key}
+	return []any{
+		members, nats, &key, &cfg, gossip.New(cfg, 0, 0),
+		must(transport.NewSealer([32]byte(b.plant("a sealer's key")), "shop"))(t),
+		must(transport.NewRing("shop", [][32]byte{[32]byte(b.plant("a ring's key"))}))(t),
+	}
+}
