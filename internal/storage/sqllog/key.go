@@ -124,11 +124,13 @@ func (s *keySearch) draw(ctx context.Context) error {
 		return err
 	}
 	key := make([]byte, 32)
-	_, _ = rand.Read(key) // This never fails.
-
 	var changed int64
 	err := s.db.Using(ctx, KeyTable, func() (err error) {
-		changed, err = s.db.exec(ctx, insertKey, base64.StdEncoding.EncodeToString(key))
+		if err := rehearse(ctx, s.db, insertKey, int64(0)); err != nil {
+			return err
+		}
+		_, _ = rand.Read(key) // This never fails. Each attempt has its own key, because a failed one may be in a log.
+		changed, err = s.db.exec(ctx, insertKey, base64.StdEncoding.EncodeToString(key), int64(1))
 		return err
 	})
 	if err == nil && changed > 0 {
@@ -138,6 +140,15 @@ func (s *keySearch) draw(ctx context.Context) error {
 	if errors.Is(err, sqldb.ErrConflict) {
 		return nil
 	}
+	return err
+}
+
+// rehearse runs a write of the key without a key, and with a condition that keeps it from storing anything.
+//
+// Servers and drivers log a failed statement together with its values. So the rehearsal must be the statement that
+// meets a missing table, primary key or right, or a lock.
+func rehearse(ctx context.Context, db database, write statement, unmetCondition any) error {
+	_, err := db.exec(ctx, write, "", unmetCondition)
 	return err
 }
 
@@ -192,22 +203,39 @@ func (l *Log) keepKey(ctx context.Context) {
 	if l.cfg.StoredKey == nil {
 		return
 	}
-	text := base64.StdEncoding.EncodeToString(l.cfg.StoredKey)
 	err := l.writing.do(ctx, func() error {
-		return l.db.Using(ctx, KeyTable, func() error {
-			var stored string
-			if _, err := l.db.query(ctx, readKey, nil, []any{&stored}, nil); err != nil {
-				return err
-			}
-			if stored == text {
-				return nil
-			}
-			_, err := l.db.exec(ctx, replaceKey, text, l.cfg.KeyCheck[:])
-			return err
-		})
+		return l.db.Using(ctx, KeyTable, func() error { return l.restoreKey(ctx) })
 	})
 	if NeedsOperator(err) { // Other errors are reported by the reads and the commits.
 		l.cfg.Logger.Error("cannot make sure that the database holds the cluster key; the list is lost if the key is "+
 			"missing when all replicas have stopped", "error", err)
 	}
+}
+
+// restoreKey is one attempt of keepKey. It sends the key only in a statement that it expects to succeed.
+func (l *Log) restoreKey(ctx context.Context) error {
+	text := base64.StdEncoding.EncodeToString(l.cfg.StoredKey)
+	var stored string
+	if _, err := l.db.query(ctx, readKey, nil, []any{&stored}, nil); err != nil {
+		return err
+	}
+	if stored == text {
+		return nil
+	}
+
+	// In MySQL, replaceKey skips itself by failing, if the cluster's row is missing or belongs to another list.
+	var keyCheck []byte
+	columns := []any{new(int64), new(int64), &keyCheck, new([]byte), new(int64)}
+	if _, err := l.db.query(ctx, readCluster, nil, columns, nil); err != nil {
+		return err
+	}
+	if !bytes.Equal(keyCheck, l.cfg.KeyCheck[:]) {
+		return nil
+	}
+
+	if err := rehearse(ctx, l.db, replaceKey, []byte("no list has this check")); err != nil {
+		return err
+	}
+	_, err := l.db.exec(ctx, replaceKey, text, l.cfg.KeyCheck[:])
+	return err
 }

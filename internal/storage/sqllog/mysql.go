@@ -86,8 +86,9 @@ var mysql = map[statement]string{
 	deleteClaims: `DELETE ` + mysqlExpiredClaims + ` AND (expires < $3 OR (expires = $3 AND digest <= $4))` +
 		mysqlOldestStep,
 
-	readKey:   `SELECT secret FROM rescind_keys WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
-	insertKey: `INSERT INTO rescind_keys (cluster, secret) SELECT $1, $2 FROM DUAL WHERE ` + sqldb.MySQLCommits,
+	readKey: `SELECT secret FROM rescind_keys WHERE cluster = $1 AND ` + sqldb.MySQLIsPrimary,
+	insertKey: `INSERT INTO rescind_keys (cluster, secret) SELECT $1, $2 FROM DUAL WHERE $3 = 1 AND ` +
+		sqldb.MySQLCommits,
 	// With binlog_format=STATEMENT, the server would copy an INSERT ... SELECT that can update into its error log.
 	replaceKey: `INSERT INTO rescind_keys (cluster, secret) VALUES ($1,
 		(SELECT $2 FROM rescind_clusters WHERE cluster = $1 AND key_check = $3 AND ` + sqldb.MySQLCommits + `))

@@ -68,7 +68,7 @@ var postgres = map[statement]string{
 		ORDER BY expires LIMIT (SELECT ` + stepText + `)))`,
 
 	readKey: `SELECT secret FROM rescind_keys WHERE cluster = $1 AND ` + sqldb.PostgresIsPrimary,
-	insertKey: `INSERT INTO rescind_keys (cluster, secret) VALUES ($1, $2)
+	insertKey: `INSERT INTO rescind_keys (cluster, secret) SELECT $1::text, $2::text WHERE $3::bigint = 1
 		ON CONFLICT (cluster) DO NOTHING` + sqldb.PostgresDurably,
 	replaceKey: `INSERT INTO rescind_keys (cluster, secret)
 		SELECT cluster, $2::text FROM rescind_clusters WHERE cluster = $1 AND key_check = $3

@@ -52,7 +52,7 @@ const (
 	// A replica with a given key works without the tables of the remaining statements, except that of insertCutover.
 
 	readKey      // -> key
-	insertKey    // key; conflicts with an existing row
+	insertKey    // key, 1; conflicts with an existing row, and changes nothing with 0 in place of 1
 	replaceKey   // key, key check; changes nothing unless the cluster's row has that check
 	readSettings // -> issuer, lifetime in milliseconds, fingerprints, claims
 

@@ -243,7 +243,7 @@ func (t *Tables) readKey(arguments) Result {
 }
 
 func (t *Tables) insertKey(a arguments) Result {
-	if t.Key != "" {
+	if t.Key != "" || a.number(3) != 1 {
 		return Result{}
 	}
 	t.Key = a.text(2)
