@@ -128,7 +128,10 @@ var (
 		`this user requires .* authentication|plugin is not supported`)
 	refusedTLS = regexp.MustCompile(`x509: |SSL (is not enabled|required)|server (refused|does not support) TLS|` +
 		`remote error: tls: (.*certificate|protocol version|handshake failure)`)
-	credentials = regexp.MustCompile(`(?s)://.*@|password=.*`)
+	credentials = regexp.MustCompile(`(?s)://.*@|password=.*|database=\S*@\S*`)
+
+	// spilledPassword matches a host's name with an @, and a database's name that ends like a URL; see spill.
+	spilledPassword = regexp.MustCompile("lookup \\S*@|database=[^`]*@[^`]*[:/]")
 )
 
 // classify returns the cause of a driver's error, followed by its text. The result does not wrap the driver's error,
@@ -138,7 +141,8 @@ func classify(err error) error {
 		return nil
 	}
 	text, code := err.Error(), codeOf(err)
-	if code == "" && unparsable.MatchString(text) {
+	isUnparsable := code == "" && unparsable.MatchString(text)
+	if isUnparsable || spilledPassword.MatchString(text) {
 		return errBadURL // The text quotes the URL, and a malformed URL does not show where its password ends.
 	}
 	text = safeText(err)

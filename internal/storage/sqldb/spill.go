@@ -1,0 +1,91 @@
+package sqldb
+
+import (
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"strings"
+)
+
+// spill says whether a password has spilled into the rest of its URL. Drivers end the login at an unencoded @, /, ? or
+// #, take the password's rest for the host, the port or the database, and quote those in their errors. Such an error
+// can look like any outage, so only the URL shows the mistake: the @ that should end the login comes later.
+//
+// Only a failed connection is judged by this, so a URL that works keeps working.
+type spill int
+
+const (
+	noSpill       spill = iota
+	possibleSpill       // The @ may also belong to a database's name or to a parameter.
+	sureSpill           // A server's address follows the @.
+)
+
+var (
+	// These match the scheme and the login. A driver that uses net/url ends the login at the last @ before any /, ? or
+	// #. Recent versions of pgx also accept ? and # before the first @.
+	loginOfNetURL = regexp.MustCompile(`^postgres(ql)?://([^/?#]*@)?`)
+	loginOfPgx    = regexp.MustCompile(`^postgres(ql)?://([^@/]*@([^/?#]*@)?)?`)
+
+	// parameterList matches the parameters that follow a database's name. Their values may contain anything.
+	parameterList = regexp.MustCompile(`(/[^/?#]*)\?[\w.-]+=.*`)
+
+	// strayAddress matches an @ that is outside any parameter's value, and is followed by a host with a port or a path.
+	strayAddress = regexp.MustCompile(`^[^?]*(\?[^=]*)?@[^@?=]*[:/]`)
+)
+
+// spillOf judges the URL of db. It returns noSpill if that URL is unknown.
+func spillOf(db *sql.DB) spill {
+	connector := reflect.ValueOf(db).Elem().FieldByName("connector")
+	if plain := findStruct[driver.Connector](connector, "database/sql", maxWrappers); plain.IsValid() {
+		return spillIn(textOf(fieldOf(plain, "dsn")), loginOfNetURL) // sql.Open keeps the URL here for lib/pq.
+	}
+
+	pgx := findStruct[driver.Connector](connector, "github.com/jackc/pgx/v5/stdlib", maxWrappers)
+	if pool := fieldOf(fieldOf(pgx, "pool"), "config"); pool.IsValid() {
+		pgx = pool
+	}
+	if settings := fieldOf(pgx, "ConnConfig"); settings.IsValid() {
+		return spillIn(textOf(fieldOf(settings, "connString")), loginOfPgx)
+	}
+	return spillIn(textOf(fieldOf(pgx, "name")), loginOfPgx)
+}
+
+// textOf returns v if it is a string, and otherwise "".
+func textOf(v reflect.Value) string {
+	if v.Kind() != reflect.String {
+		return ""
+	}
+	return v.String()
+}
+
+// spillIn judges a URL whose driver reads the login as the given pattern does.
+func spillIn(url string, login *regexp.Regexp) spill {
+	start := login.FindString(url)
+	if start == "" {
+		return noSpill // The other forms of a DSN end their password unambiguously.
+	}
+	location := parameterList.ReplaceAllString(url[len(start):], "$1")
+	switch {
+	case strayAddress.MatchString(location):
+		return sureSpill
+	case strings.Contains(location, "@"):
+		return possibleSpill
+	}
+	return noSpill
+}
+
+// withoutDriverText reduces a result of classifyLogin to its cause, for a URL with a possibleSpill.
+func withoutDriverText(err error) error {
+	if _, hasNoText := err.(Unfit); hasNoText {
+		return err
+	}
+	cause := errors.New("the database is unavailable")
+	if unfit, is := errors.AsType[Unfit](err); is {
+		cause = unfit
+	}
+	return fmt.Errorf("%w (the driver's error is hidden, because the URL has an @ after its host; percent-encode "+
+		"that @, or the special characters in the password)", cause)
+}
