@@ -494,6 +494,16 @@ attacks:
   - attack: token or secret in logs, errors, metrics
     outcome: absent
     tests: [TestAttackCanary, TestCanary, TestPanicsTellNothing]
+  - attack: a secret in the output of a program that prints or logs a guard, a node or a key
+    outcome: absent
+    tests: [TestPrintingShowsNoSecret]
+  - attack: the stored cluster key or a token in a log of failed SQL statements
+    outcome: absent, unless the key's own write fails unexpectedly
+    tests: [TestFailedStatementsCarryNoSecret, TestKeyStaysOutOfAWriteThatWouldFail]
+  - attack: credentials in the error of a database's driver or of OpenTelemetry, after a mistake in a URL or a variable
+    outcome: absent
+    tests: [TestSpecialCharactersInPasswords, TestASpilledPasswordIsNeverQuoted,
+      TestBadVariablesAreNamedWithoutTheirValues]
 
   # Single messages from a holder of the cluster key who has not taken the place of a member.
   - attack: a leave or heartbeat in another member's name

@@ -32,6 +32,11 @@ func exporterOptions(endpoint string, log *slog.Logger) (options []otlptracehttp
 		log.Warn("tracing is off, because the OTLP endpoint is not a URL such as http://collector:4318")
 		return nil, false
 	}
+	if strings.Contains(u.EscapedPath()+u.RawQuery+u.Fragment, "@") { // Each failure would quote the host and the path.
+		log.Warn("tracing is off, because the OTLP endpoint has an @ after its host, which may be part of a password; " +
+			"percent-encode that @, and put credentials into OTEL_EXPORTER_OTLP_HEADERS")
+		return nil, false
+	}
 	if given && strings.Trim(u.Path, "/") == "" {
 		u.Path = tracesPath
 	}

@@ -19,6 +19,7 @@ import (
 
 	"rescind/internal/telemetry"
 
+	"github.com/go-logr/logr"
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
@@ -44,6 +45,7 @@ func Open(endpoint, node, version string, log *slog.Logger) (*Tracer, error) {
 	if !wanted {
 		return nil, nil
 	}
+	otel.SetLogger(logr.New(variableLog{log: log}))
 	exporter, err := otlptracehttp.New(context.Background(), options...)
 	if err != nil {
 		return nil, fmt.Errorf("tracing: set up the exporter: %w", err)
