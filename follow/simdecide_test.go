@@ -50,8 +50,9 @@ type decisionLog struct {
 
 // answeredCall has succeeded once a member acknowledges the record.
 type answeredCall struct {
-	call   int
-	record rescind.Record
+	call    int
+	subject rescind.Digest
+	record  rescind.Record // The call has waited for this record, which is its last.
 }
 
 func newDecisionLog() *decisionLog {
@@ -138,7 +139,8 @@ func (w *world) receive(n *simNode, l *simLink, write *Write) {
 		m.feed.Append(r)
 		m.pending = append(m.pending, ackedRecord{Record: r, origin: m.origin, place: place})
 		if ack == rescind.AckAll {
-			w.decisions.answered = append(w.decisions.answered, answeredCall{call, r})
+			answered := answeredCall{call: call, subject: request.Subject, record: r}
+			w.decisions.answered = append(w.decisions.answered, answered)
 		}
 		return rescind.Receipt{}, nil
 	}
@@ -158,9 +160,8 @@ func (w *world) checkDecisions() error {
 		if !slices.ContainsFunc(w.acked, func(acked ackedRecord) bool { return acked.Record == a.record }) {
 			continue
 		}
-		subject := recordfmt.DecisionOf(a.record).Subject
 		for _, n := range w.all[len(w.members):] {
-			if winner := w.decisions.stored[stampOf{subject, n.set.Decision(subject).Stamp}]; winner < a.call {
+			if winner := w.decisions.stored[stampOf{a.subject, n.set.Decision(a.subject).Stamp}]; winner < a.call {
 				return fmt.Errorf("at %s, call %d has undone the later call %d", n.name, winner, a.call)
 			}
 		}

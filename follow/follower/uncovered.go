@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/nodeapi"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 )
@@ -34,19 +34,13 @@ type localWrite struct {
 	at     time.Duration
 }
 
-// memberOf identifies the member that has given the receipt, by the origin in its version.
-func memberOf(receipt rescind.Receipt) string {
-	origin, _, _ := strings.Cut(receipt.Version, ".")
-	return origin
-}
-
 func (u *uncovered) add(w follow.Write, receipt rescind.Receipt) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.writes) == maxUncovered {
 		u.writes = slices.Delete(u.writes, 0, 1)
 	}
-	u.writes = append(u.writes, &localWrite{Write: w, member: memberOf(receipt), at: replica.SteadyClock()})
+	u.writes = append(u.writes, &localWrite{Write: w, member: nodeapi.MemberOf(receipt), at: replica.SteadyClock()})
 }
 
 func (u *uncovered) list() []*localWrite {
@@ -71,8 +65,8 @@ func (n *Node) write(ctx context.Context, q *request, apply func()) (rescind.Rec
 	switch {
 	case err != nil:
 	case own.Ack != rescind.AckLocal:
-		err = n.cover(ctx, earlier, memberOf(receipt), own.Ack)
-	case !recordfmt.IsDecision(own.Record): // A decision is never sent again after its call.
+		err = n.cover(ctx, earlier, nodeapi.MemberOf(receipt), own.Ack)
+	case !recordfmt.IsDecision(own.Record): // Only its own call repeats a decision; see nodeapi.InOrder.
 		n.uncovered.add(own, receipt)
 	}
 	return receipt, err

@@ -4,14 +4,12 @@ package logout
 // under the application's. This file has the only rule that finds the copies of an earlier suspension.
 
 import (
-	"context"
 	"encoding/json"
 	"slices"
 	"time"
 
 	"rescind"
 	"rescind/internal/hooks"
-	"rescind/internal/nodeapi"
 	"rescind/internal/recordfmt"
 	"rescind/token"
 )
@@ -130,15 +128,4 @@ func (s *Service) holdsCopy(issuer string, user rescind.Key) bool {
 		return own.Issuer != issuer && !outlasts(end, ownEnd) && !outlasts(ownEnd, end)
 	}
 	return !end.IsZero() && slices.ContainsFunc(append(s.otherSuspensions(user), user), endsWithIt)
-}
-
-// suspendCopies stores the suspension of req under each of keys.
-func (s *Service) suspendCopies(ctx context.Context, node nodeapi.Suspender, req Request, keys []rescind.Key) error {
-	req.Ack = rescind.AckLocal
-	for _, req.Key = range keys {
-		if _, err := s.suspend(ctx, node, req, nil); !nodeapi.Stored(err) {
-			return err
-		}
-	}
-	return nil
 }

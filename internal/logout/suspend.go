@@ -37,6 +37,7 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 		logout, before = s.Complete(logout)
 	}
 	req.Revocation = logout
+	req.Before = slices.Concat(req.Before, before)
 	req.Origin.Reinstated = req.Action == Reinstate
 	req.Origin.Suspended = req.Action == Suspend && req.Until.IsZero()
 
@@ -52,16 +53,13 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 			keys := slices.Concat(copies, []rescind.Key{req.Key}, others)
 			return reinstate(ctx, node, keys, logout.IssuedBefore, req.Ack)
 		}
-		if err := s.suspendCopies(ctx, node, req, copies); err != nil {
-			return rescind.Receipt{}, err
+		receipt, err := s.suspend(ctx, req, copies)
+		if err != nil || len(others) == 0 {
+			return receipt, err
 		}
-		receipt, err := s.suspend(ctx, node, req, slices.Concat(req.Before, before))
-		if err == nil { // The new suspension is stored first, so that the subject's tokens are refused throughout.
-			if _, err := reinstate(ctx, node, others, time.Time{}, rescind.AckLocal); !nodeapi.Stored(err) {
-				return rescind.Receipt{}, err
-			}
-		}
-		return receipt, err
+		// The new suspension is confirmed first, so that the subject's tokens are refused throughout.
+		lifted, err := reinstate(ctx, node, others, time.Time{}, req.Ack)
+		return nodeapi.WithAcksOf(receipt, lifted), err
 	}
 	return s.announcingWinners().Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
 		receipt, err := store(ctx)
@@ -98,55 +96,74 @@ func (s *Service) otherSuspensions(subject rescind.Key) []rescind.Key {
 	})
 }
 
-// reinstate lifts the suspension under each key, and returns the last receipt. Only the last call needs ack; see
-// nodeapi.Store. The receipt has the latest cutoff of all keys, because the subject's next login must follow it.
+// reinstate lifts the suspension under each key, and returns the last receipt. That receipt has the latest cutoff of
+// all keys, because the subject's next login must follow it.
 func reinstate(
 	ctx context.Context, node nodeapi.Suspender, keys []rescind.Key, cutoff time.Time, ack rescind.Ack,
-) (receipt rescind.Receipt, err error) {
-	var latest time.Time
-	wasSuspended := false
-	for i, key := range keys {
+) (rescind.Receipt, error) {
+	var writes []nodeapi.Write
+	for _, key := range keys {
 		lift := rescind.Reinstatement{Issuer: key.Issuer, Subject: key.ID, IssuedBefore: cutoff}
-		needed := rescind.AckLocal
-		if i == len(keys)-1 {
-			needed = ack
-		}
-		if receipt, err = node.Reinstate(ctx, lift, needed); !nodeapi.Stored(err) {
-			return receipt, err
-		}
-		latest = duration.Later(latest, receipt.IssuedBefore)
-		wasSuspended = wasSuspended || !slices.Contains(receipt.Warnings, nodeapi.WasNotSuspended)
+		writes = append(writes, func(ack rescind.Ack) (rescind.Receipt, error) {
+			return node.Reinstate(ctx, lift, ack)
+		})
+	}
+	receipts, err := nodeapi.InOrder(ack, writes...)
+	if !nodeapi.Stored(err) {
+		return rescind.Receipt{}, err
 	}
 
-	receipt.IssuedBefore = latest
+	receipt := receipts[len(receipts)-1]
+	wasSuspended := false
+	for _, ofKey := range receipts {
+		receipt.IssuedBefore = duration.Later(receipt.IssuedBefore, ofKey.IssuedBefore)
+		wasSuspended = wasSuspended || !slices.Contains(ofKey.Warnings, nodeapi.WasNotSuspended)
+	}
 	if wasSuspended {
 		receipt.Warnings = slices.DeleteFunc(receipt.Warnings, func(w string) bool { return w == nodeapi.WasNotSuspended })
 	}
 	return receipt, err
 }
 
-// suspend stores the suspension, with which the node also logs the subject out up to now. Tokens that the issuer has
-// dated ahead would escape that logout after an early reinstatement, so suspend then stores the logout from
-// Service.Complete too. The suspension goes first, so that nobody is logged out if the node refuses it.
-func (s *Service) suspend(
-	ctx context.Context, node nodeapi.Suspender, req Request, before []rescind.Revocation,
-) (rescind.Receipt, error) {
-	suspension := rescind.Suspension{Issuer: req.Issuer, Subject: req.ID, Until: req.Until}
-	receipt, err := node.Suspend(ctx, suspension, req.Ack)
-	if errors.Is(err, rescind.ErrMemberTooOld) { // the node's error names the members
+// suspend stores the suspension of req under each of copies, and then under its own key, whose receipt it returns.
+func (s *Service) suspend(ctx context.Context, req Request, copies []rescind.Key) (rescind.Receipt, error) {
+	var writes []nodeapi.Write
+	for _, key := range copies {
+		copied := req
+		copied.Key = key
+		copied.Before = nil
+		writes = append(writes, s.writesOfSuspension(ctx, copied)...)
+	}
+	own := len(writes)
+	writes = append(writes, s.writesOfSuspension(ctx, req)...)
+
+	receipts, err := nodeapi.InOrder(req.Ack, writes...)
+	switch {
+	case errors.Is(err, rescind.ErrMemberTooOld): // the node's error names the members
 		detail := "the subject was not suspended: " + err.Error()
-		return receipt, &problem.Error{Kind: problem.MemberTooOld, Detail: detail}
+		return rescind.Receipt{}, &problem.Error{Kind: problem.MemberTooOld, Detail: detail}
+	case !nodeapi.Stored(err):
+		return rescind.Receipt{}, err
 	}
-	if !nodeapi.Stored(err) || req.IssuedBefore.IsZero() && len(before) == 0 {
-		return receipt, err
+	return receipts[own], err
+}
+
+// writesOfSuspension begins with the suspension, so that nobody is logged out if the node refuses it. With the
+// suspension, the node logs the subject out up to now. Two kinds of token escape that logout, and need a second write:
+// those that the issuer has dated ahead, after an early reinstatement, and those that only req.Before names.
+func (s *Service) writesOfSuspension(ctx context.Context, req Request) []nodeapi.Write {
+	suspend := func(ack rescind.Ack) (rescind.Receipt, error) {
+		suspension := rescind.Suspension{Issuer: req.Issuer, Subject: req.ID, Until: req.Until}
+		return s.Abilities.Suspender.Suspend(ctx, suspension, ack)
 	}
-	_, failure := nodeapi.Store(ctx, s.Node, rescind.AckLocal, req.Revocation, before...)
-	// The error of an unconfirmed suspension takes precedence, and makes the caller retry. ErrPending is no failure,
-	// because a follower delivers a pending logout by itself.
-	if err == nil && !nodeapi.Stored(failure) && !errors.Is(failure, rescind.ErrPending) {
-		return rescind.Receipt{}, failure
+	if req.IssuedBefore.IsZero() && len(req.Before) == 0 {
+		return []nodeapi.Write{suspend}
 	}
-	return receipt, err
+
+	logOut := func(ack rescind.Ack) (rescind.Receipt, error) {
+		return nodeapi.Store(ctx, s.Node, ack, req.Revocation, req.Before...)
+	}
+	return []nodeapi.Write{suspend, logOut}
 }
 
 // auditMessages returns the messages of the audit log for a request that was stored, and for one that was not.

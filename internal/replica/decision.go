@@ -97,23 +97,25 @@ func (r *Replica) Decide(
 			first = lift.Record()
 		}
 	}
-	if first != (rescind.Record{}) {
-		if _, err := store(first, rescind.AckLocal); !nodeapi.Stored(err) {
-			return rescind.Receipt{}, err
-		}
+
+	writeOf := func(record rescind.Record) nodeapi.Write {
+		return func(ack rescind.Ack) (rescind.Receipt, error) { return store(record, ack) }
 	}
-	receipt, err := store(winner.Record(), ack)
+	var writes []nodeapi.Write
+	if first != (rescind.Record{}) {
+		writes = append(writes, writeOf(first))
+	}
+	ofWinner := len(writes)
+	writes = append(writes, writeOf(winner.Record()))
+	if next.Kind == recordfmt.Suspend { // last, so that watchers find the subject suspended when they are called
+		writes = append(writes, writeOf(logoutUpTo(min(rescind.MillisOf(now), next.Stamp))))
+	}
+	receipts, err := nodeapi.InOrder(ack, writes...)
 	if !nodeapi.Stored(err) {
 		return rescind.Receipt{}, err
 	}
-	if next.Kind == recordfmt.Suspend { // last, so that watchers find the subject suspended when they are called
-		// If the decision is unconfirmed, the caller's deadline has passed and this logout may fail for that reason.
-		// The decision's error then takes precedence, and makes the caller retry.
-		_, failure := store(logoutUpTo(min(rescind.MillisOf(now), next.Stamp)), rescind.AckLocal)
-		if err == nil && !nodeapi.Stored(failure) {
-			return rescind.Receipt{}, failure
-		}
-	}
+
+	receipt := receipts[ofWinner]
 	receipt.Digest, receipt.IssuedBefore = next.Subject, r.set.Decision(next.Subject).End.Time()
 	if superseded {
 		receipt.Warnings = append(receipt.Warnings, nodeapi.Superseded)

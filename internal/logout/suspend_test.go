@@ -1,0 +1,144 @@
+package logout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/internal/hooks"
+	"rescind/internal/nodeapi"
+	"rescind/rescindtest"
+)
+
+// writeLog notes each write, and marks with ! those that wait for other nodes. A write's number counts from 1.
+type writeLog struct {
+	*rescindtest.Node
+	writes   []string
+	movesAt  int // Another member answers from this write on, as after a follower's move. 0 means never.
+	failures map[int]error
+}
+
+func (n *writeLog) note(verb, issuer string, ack rescind.Ack) (rescind.Receipt, error) {
+	write := verb + ":" + issuer
+	var receipt rescind.Receipt
+	if ack != rescind.AckLocal {
+		write += "!"
+		receipt.Acknowledged = []rescind.NodeAck{{Node: "peer"}}
+	}
+	n.writes = append(n.writes, write)
+
+	hasMoved := n.movesAt > 0 && len(n.writes) >= n.movesAt
+	receipt.Version = fmt.Sprintf("%t.1.%d", hasMoved, len(n.writes))
+	receipt.Warnings = []string{write}
+	return receipt, n.failures[len(n.writes)]
+}
+
+func (n *writeLog) Revoke(_ context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+	return n.note("revoke", r.Issuer, ack)
+}
+
+func (n *writeLog) Suspend(_ context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
+	return n.note("ban", s.Issuer, ack)
+}
+
+func (n *writeLog) Reinstate(_ context.Context, r rescind.Reinstatement, ack rescind.Ack) (rescind.Receipt, error) {
+	return n.note("lift", r.Issuer, ack)
+}
+
+func TestADecisionIsConfirmedOnlyWithAllItsRecords(t *testing.T) {
+	for name, c := range map[string]struct {
+		lifts, hasBefore, hasCopy, hasAliasBan bool
+		ack                                    rescind.Ack
+		movesAt                                int
+		failures                               map[int]error
+
+		writes string
+		err    error
+	}{
+		"a plain ban":      {writes: "ban:shop!"},
+		"a further record": {hasBefore: true, writes: "ban:shop revoke:i revoke:shop!"},
+		"a copy":           {hasCopy: true, writes: "ban:app ban:shop!"},
+		"a ban by alias":   {hasAliasBan: true, writes: "ban:shop! lift:former!"},
+		"all three": {
+			hasBefore: true, hasCopy: true, hasAliasBan: true,
+			writes: "ban:app ban:shop revoke:i revoke:shop! lift:former!",
+		},
+		"a lift": {lifts: true, hasCopy: true, hasAliasBan: true, writes: "lift:app lift:shop lift:former!"},
+
+		"a move after the copy": {hasCopy: true, movesAt: 2, writes: "ban:app ban:shop! ban:app!"},
+		"a move after the ban":  {hasBefore: true, movesAt: 2, writes: "ban:shop revoke:i revoke:shop! ban:shop!"},
+		"a move within a lift":  {lifts: true, hasCopy: true, movesAt: 2, writes: "lift:app lift:shop! lift:app!"},
+		"a move with ack=local": {hasCopy: true, movesAt: 2, ack: rescind.AckLocal, writes: "ban:app ban:shop"},
+
+		"a refused ban logs nobody out": {
+			hasBefore: true, failures: map[int]error{1: rescind.ErrFull},
+			writes: "ban:shop", err: rescind.ErrFull,
+		},
+		"an unconfirmed record": {
+			hasBefore: true, failures: map[int]error{3: rescind.ErrUnconfirmed},
+			writes: "ban:shop revoke:i revoke:shop!", err: rescind.ErrUnconfirmed,
+		},
+		"a record that only a follower has": {
+			hasBefore: true, failures: map[int]error{2: rescind.ErrPending},
+			writes: "ban:shop revoke:i revoke:shop!", err: rescind.ErrPending,
+		},
+		"an unconfirmed ban lifts nothing": {
+			hasAliasBan: true, failures: map[int]error{1: rescind.ErrUnconfirmed},
+			writes: "ban:shop!", err: rescind.ErrUnconfirmed,
+		},
+		"an unconfirmed lift by alias": {
+			hasAliasBan: true, failures: map[int]error{2: rescind.ErrUnconfirmed},
+			writes: "ban:shop! lift:former!", err: rescind.ErrUnconfirmed,
+		},
+		"an unconfirmed repeat": {
+			hasCopy: true, movesAt: 2, failures: map[int]error{3: rescind.ErrUnconfirmed},
+			writes: "ban:app ban:shop! ban:app!", err: rescind.ErrUnconfirmed,
+		},
+		"a failed repeat": {
+			hasCopy: true, movesAt: 2, failures: map[int]error{3: rescind.ErrUnavailable},
+			writes: "ban:app ban:shop! ban:app!", err: rescind.ErrUnavailable,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			node := &writeLog{Node: rescindtest.NewNode(time.Now), movesAt: c.movesAt, failures: c.failures}
+			s := &Service{Node: node, Abilities: nodeapi.Resolve(node), Log: slog.New(slog.DiscardHandler)}
+			req := about("shop", Suspend)
+			req.Ack = c.ack
+			if c.lifts {
+				req.Action = Reinstate
+			}
+			if c.hasBefore {
+				req.Before = []rescind.Revocation{session("refresh")}
+			}
+			if c.hasCopy {
+				FileUnder(&req, hooks.Names{AlsoUnder: []string{"app"}})
+			}
+			if c.hasAliasBan {
+				former := rescind.Suspension{Issuer: "former", Subject: req.ID}
+				s.Names = func(rescind.Key) []rescind.Key { return []rescind.Key{req.Key, former.Key()} }
+				if _, err := node.Node.Suspend(t.Context(), former, rescind.AckLocal); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			out, err := s.Revoke(t.Context(), req)
+			if err == nil && !out.Confirmed {
+				err = rescind.ErrUnconfirmed
+			}
+			if got := strings.Join(node.writes, " "); got != c.writes || !errors.Is(err, c.err) {
+				t.Errorf("got the writes %q and the error %v, want %q and %v", got, err, c.writes, c.err)
+			}
+			if err != nil || c.lifts || c.ack == rescind.AckLocal {
+				return
+			}
+			if !strings.HasPrefix(out.Warnings[0], "ban:shop") || len(out.Acknowledged) == 0 {
+				t.Errorf("got the receipt %+v, want the ban's, with an acknowledgement", out.Receipt)
+			}
+		})
+	}
+}
