@@ -15,10 +15,17 @@ type firstToken struct {
 	audience []string
 	arrived  chan struct{}          // This channel is closed when that token arrives.
 	issClaim atomic.Pointer[string] // The pointer is nil until then.
+
+	// furtherName is hooks.Verifier.FurtherName. It is set before the first check.
+	furtherName func(*token.Verified) string
+
+	// commonName is the further name of that token and of all later ones, or "" if they have none in common. The
+	// pointer is nil until that token.
+	commonName atomic.Pointer[string]
 }
 
 func (f *firstToken) note(t *token.Verified) {
-	if f.issClaim.Load() != nil || t.Token.Session == host.TrialSession {
+	if t.Token.Session == host.TrialSession {
 		return
 	}
 	isAccepted := func(audience string) bool { return slices.Contains(f.audience, audience) }
@@ -26,9 +33,23 @@ func (f *firstToken) note(t *token.Verified) {
 		return
 	}
 
+	f.noteName(f.furtherName(t))
+	if f.issClaim.Load() != nil {
+		return
+	}
 	iss := issOf(t)
 	if f.issClaim.CompareAndSwap(nil, &iss) {
 		close(f.arrived)
+	}
+}
+
+// noteName writes only for the first token and at a change, so that parallel checks do not contend.
+func (f *firstToken) noteName(name string) {
+	if f.commonName.Load() == nil {
+		f.commonName.CompareAndSwap(nil, new(name))
+	}
+	if common := *f.commonName.Load(); common != "" && common != name {
+		f.commonName.Store(new(""))
 	}
 }
 

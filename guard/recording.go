@@ -47,9 +47,22 @@ func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, c
 	hooks.Of(g.verifier).Readers = g.readersOf
 	hooks.Of(g.verifier).Recorded.Store(&hooks.Recorded{
 		NamesOf:  g.namesForAdmin,
-		Harmless: func() []string { return g.recorded.HarmlessTo(g.issuer) },
+		Harmless: g.harmlessNames,
 	})
 	host.Of(g).Go(func(ctx context.Context) { g.recordAfterFirstToken(ctx, recorder, entry) })
+}
+
+// harmlessNames implements hooks.Recorded.Harmless. A guard without a name also looks each token up under its iss. The
+// records under another name therefore miss no token only if all of the guard's tokens have that name as their iss.
+func (g *Guard) harmlessNames() []string {
+	common := g.first.commonName.Load()
+	switch {
+	case !issuertext.IsUnnamed(g.issuer), common == nil:
+		return g.recorded.HarmlessTo(g.issuer)
+	case *common == "":
+		return nil
+	}
+	return []string{*common}
 }
 
 // recordAfterFirstToken raises the guard's standing once a token has proven its settings.

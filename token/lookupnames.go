@@ -94,6 +94,14 @@ func (t *trusted) assignNames(v *Verified, c *claims, headerType string) error {
 	return nil
 }
 
+// furtherName implements hooks.Verifier.FurtherName.
+func (v *Verified) furtherName() string {
+	if v.names == nil || len(v.names.issuers) == len(v.issuer.issuerNames) {
+		return ""
+	}
+	return v.names.issuers[len(v.issuer.issuerNames)].name
+}
+
 // configuredClaims returns the values of the claims that the settings name. A value is "" if the token lacks it.
 func (t *trusted) configuredClaims(payload jsontext.Value) (ids rescind.Token, prefix string, err error) {
 	var errs [4]error

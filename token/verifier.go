@@ -89,6 +89,7 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	hooks.Of(v).HasSeenOtherName = v.hasSeenOtherName
 	hooks.Of(v).ShareKey = v.shareKey
 	hooks.Of(v).HasTimeOfIssue = func(t *Verified) bool { return t.hasIat }
+	hooks.Of(v).FurtherName = (*Verified).furtherName
 	v.shareRotations()
 	v.shareSessions()
 	v.trust.Store(&trust{})
