@@ -247,7 +247,8 @@ func (l *Log) warnOfParentLocked(issuer string) {
 	l.settings.isOverruled = true
 	l.cfg.Logger.Warn("a replica with followers has recorded other settings than this program has, and its row stays. "+
 		"That needs no action in a script or back office. A login service replaces the row when a follower connects; "+
-		"if it has no followers any more, delete the row in rescind_settings", "cluster", l.cfg.Cluster, "issuer", issuer)
+		"if it has no followers any more, first add any former name of it to its IssuerAliases, and only then delete "+
+		"its row in rescind_settings", "cluster", l.cfg.Cluster, "issuer", issuer)
 }
 
 func (l *Log) warnOfOtherSecrets(own *OwnSettings, found []Settings) {

@@ -7,6 +7,16 @@ import (
 	"rescind/internal/storage/sqllog"
 )
 
+func TestTheWarningOfARenameAsksForTheAliasFirst(t *testing.T) {
+	rows := []sqllog.Settings{{Issuer: "app", Fingerprints: 1}, {Issuer: "shop", Fingerprints: 1}}
+	for _, chosen := range rows {
+		warning := strings.Join(renameWarnings(rows, chosen), "\n")
+		if first, _, advises := strings.Cut(warning, "delete"); !advises || !strings.Contains(first, "IssuerAliases") {
+			t.Errorf("for %s, the warning is %q", chosen.Issuer, warning)
+		}
+	}
+}
+
 func TestWhichIssuerACommandImplies(t *testing.T) {
 	const tentative = `{"tentative":true}`
 	shop := sqllog.Settings{Issuer: "shop", Fingerprints: 1, Claims: "{}"}
