@@ -54,7 +54,7 @@ func testMatrix(t *testing.T, template template, name string) {
 	var mu sync.Mutex // mu guards results.
 	results := map[setUp][]row{}
 	t.Cleanup(func() {
-		if rewrites && len(results) == len(setUps) {
+		if rewrites && !t.Failed() && len(results) == len(setUps) {
 			launch.Must(t, os.WriteFile(path, []byte(goldenOf(setUps, results)), 0o644))
 		}
 	})
@@ -69,7 +69,12 @@ func testMatrix(t *testing.T, template template, name string) {
 			if got, want := gridOf(rows), gridIn(string(golden), s); got != want && !rewrites {
 				t.Errorf("the results are\n%s\nbut %s has\n%s", got, path, want)
 			}
-			wantWarnings(t, rows)
+			for _, c := range slices.Concat(rows...) {
+				if promise := c.brokenPromise(s); promise != "" {
+					t.Errorf("%s; but after a ban by %s, %s has the result %s for %q: %s",
+						promise, c.banner.label, c.by.label, c.mark(), c.action, c.reply.text)
+				}
+			}
 
 			mu.Lock()
 			defer mu.Unlock()
@@ -78,15 +83,21 @@ func testMatrix(t *testing.T, template template, name string) {
 	}
 }
 
-// wantWarnings fails if an admin API or a command reports a false success in silence. No golden file excuses that.
-func wantWarnings(t *testing.T, rows []row) {
-	for _, c := range slices.Concat(rows...) {
-		isFalse := c.outcome == tokenPasses || c.outcome == staysBanned || c.outcome == wrongLookUp
-		if isFalse && !c.by.isMethod && !c.isOfLastRelease && !c.reply.isAboutNames() {
-			t.Errorf("after a ban by %s, %s has the result %s for %q, and gives no warning: %s",
-				c.banner.label, c.by.label, c.outcome, c.action, c.reply.text)
-		}
+// brokenPromise returns the promise that a cell of s breaks, or "". No golden file excuses that.
+func (c *cell) brokenPromise(s setUp) string {
+	isFalse := c.outcome == tokenPasses || c.outcome == staysBanned || c.outcome == wrongLookUp
+	isByAPI := c.by.column == "Ag" || c.by.column == "Aa"
+	switch {
+	case s.hasOneConfig() && c.mark() != string(works):
+		return "programs that share one Config never fail or warn"
+	case c.isOfLastRelease:
+		return ""
+	case c.outcome == staysBanned && (isByAPI || c.by.column == c.banner.column):
+		return "the API, and whoever has made a ban, can lift or shorten all of its copies"
+	case isFalse && !c.by.isMethod && !c.reply.isAboutNames():
+		return "an admin API or a command warns of a false success"
 	}
+	return ""
 }
 
 // play plays a set-up. Guards in this process get a virtual clock, which stands still while the database works. Their

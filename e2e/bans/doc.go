@@ -9,6 +9,7 @@
 //
 // Some set-ups look the same to a program and need opposite results, so not every cell can work. The files in testdata
 // therefore hold each cell's result, and a change of behaviour shows in their diff. Each file begins with its legend.
+// Some results fail the test whatever those files say, and then no file is rewritten; see brokenPromise.
 //
 // setups_test.go has the dimensions, programs_test.go starts a set-up, and entrances_test.go sends the requests.
 // cells_test.go plays and judges the cells, and golden_test.go writes their results.

@@ -109,6 +109,11 @@ type setUp struct {
 	isSecondFirst bool
 }
 
+// hasOneConfig reports whether all programs that have ever used the list have the same settings.
+func (s setUp) hasOneConfig() bool {
+	return s.api != renamed && (s.second == absent || s.second.settings == s.api.settings)
+}
+
 // family names the set-ups that stand together in a golden file.
 func (s setUp) family() string {
 	family := fmt.Sprintf("API: %s; second: %s", s.api.label, s.second.label)
