@@ -2,8 +2,8 @@ package sqlstore
 
 import (
 	"context"
-	"crypto/rand"
 	"database/sql"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,9 +16,12 @@ import (
 	"rescind/cluster"
 	"rescind/internal/retry"
 	"rescind/internal/rules"
+	"rescind/internal/storage/durable"
+	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 	"rescind/internal/testing/sqltest"
+	"rescind/internal/testing/storetest"
 )
 
 // wantNoGap fails the test unless the rows of each list have consecutive numbers.
@@ -73,7 +76,7 @@ func distantPool(t *testing.T, d *sqltest.Database) (*sql.DB, *atomic.Int64) {
 	return db, inserts
 }
 
-// A row arrives every few milliseconds, so the last number that the distant replica has read is always out of date. The
+// A row arrives every few milliseconds, so any number that the distant replica could read would be out of date. The
 // database has a second busy list, because a lock on the end of one log can reach into the next.
 func TestDistantReplicaAppends(t *testing.T) {
 	t.Parallel()
@@ -91,8 +94,8 @@ func TestDistantReplicaAppends(t *testing.T) {
 
 			stopNear := competeForLog(t, near...)
 			stopNeighbours := competeForLog(t, neighbours...)
-			// A logout needs two inserts. The limit allows for the repeats that a busy machine causes.
-			const logouts, maxInserts = 8, 48
+			// A logout needs one insert. The limit allows for the repeats that a busy machine causes.
+			const logouts, maxInserts = 8, 24
 			inserts.Store(0)
 			var ids []string
 			fixtures.Poll(func() bool {
@@ -121,39 +124,51 @@ func TestDistantReplicaAppends(t *testing.T) {
 	}
 }
 
-func TestLostRaceLocksOnlyTheEndOfTheLog(t *testing.T) {
+func TestAppendLocksOnlyTheEndOfTheLog(t *testing.T) {
 	t.Parallel()
-	testLostRace(t, sqltest.New(t, sqltest.MariaDB))
+	testAppendBetweenLocks(t, sqltest.New(t, sqltest.MariaDB))
 }
 
-// Another replica takes the number that each first attempt wants. Meanwhile, a transaction locks the rows around the
-// log's end: the first row of this list, and that of the next one. A compaction locks those rows too.
-func testLostRace(t *testing.T, d *sqltest.Database) {
-	other := poolOf(t, d.URL())
-	db, proxy := split(t, d, d, nothing)
-	loser := must(tryOpen(t, db))(t)
+// A transaction locks the rows around the log's end: the first row of this list, and that of the next one. A compaction
+// locks those rows too.
+func testAppendBetweenLocks(t *testing.T, d *sqltest.Database) {
+	r := open(t, d)
+	r.revoke(t, "earlier")
 	admin(t, d, "INSERT INTO rescind_log VALUES ('second', 1, 1, '')")
 
 	// At this level, the transaction locks no gaps.
-	locks := must(other.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted}))(t)
+	locks := must(poolOf(t, d.URL()).BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted}))(t)
 	defer locks.Rollback()
 	for _, list := range []string{"rescind", "second"} {
 		must(locks.Exec("SELECT id FROM rescind_log WHERE cluster = '" + list + "' AND seq = 1 FOR UPDATE"))(t)
 	}
 
-	var races atomic.Int64
-	proxy.use(func(statement string) bool {
-		if isFirstAttempt := strings.Contains(statement, "AS previous"); isFirstAttempt {
-			races.Add(1)
-			_, _ = other.Exec(statement)
+	r.revoke(t, "ended")
+	wantNoGap(t, d)
+}
+
+// appendsToAnEmptyLog returns the usual append, and the one that has inserted a replica's first row. It leaves the log
+// empty.
+func appendsToAnEmptyLog(t *testing.T, d *sqltest.Database) (usual, first string) {
+	other := poolOf(t, d.URL())
+	var usualSent, firstSent atomic.Pointer[string]
+	db, _ := split(t, d, d, func(statement string) bool {
+		if !isAppend(statement) {
+			return false
+		}
+		usualSent.CompareAndSwap(nil, &statement)
+		err := other.QueryRow("SELECT seq FROM rescind_log LIMIT 1").Scan(new(int64))
+		if errors.Is(err, sql.ErrNoRows) {
+			firstSent.Store(&statement)
 		}
 		return false
 	})
-	loser.revoke(t, "ended")
-	if races.Load() == 0 {
-		t.Error("the replica has lost no race")
-	}
-	wantNoGap(t, d)
+
+	r := must(tryOpen(t, db))(t)
+	r.revoke(t, "ended")
+	r.Close()
+	admin(t, d, "TRUNCATE rescind_log")
+	return *usualSent.Load(), *firstSent.Load()
 }
 
 func TestFirstAppendLocksNoGap(t *testing.T) {
@@ -164,56 +179,65 @@ func TestFirstAppendLocksNoGap(t *testing.T) {
 // Replicas that start together all find the log empty. If their appends locked its gap, each would wait for the others.
 // The test repeats a replica's first append in a transaction, which keeps the locks, and then inserts into that gap.
 func testFirstAppend(t *testing.T, d *sqltest.Database) {
-	var first atomic.Pointer[string]
-	db, _ := split(t, d, d, func(statement string) bool {
-		if isAppend(statement) {
-			first.CompareAndSwap(nil, &statement)
-		}
-		return false
-	})
-	r := must(tryOpen(t, db))(t)
-	r.revoke(t, "ended")
-	r.Close()
-	admin(t, d, "TRUNCATE rescind_log")
+	_, first := appendsToAnEmptyLog(t, d)
 
 	locks := must(poolOf(t, d.URL()).BeginTx(t.Context(), nil))(t)
 	defer locks.Rollback()
-	result := must(locks.Exec(*first.Load()))(t)
+	result := must(locks.Exec(first))(t)
 	if rows := must(result.RowsAffected())(t); rows != 1 {
 		t.Fatalf("the append has inserted %d rows", rows)
 	}
 	admin(t, d, "SET innodb_lock_wait_timeout = 1; INSERT INTO rescind_log VALUES ('second', 1, 1, '')")
 }
 
-// The statement appendInTurn locks the gap that empty lists share. If it also inserted there, two lists would deadlock.
-func TestAppendInTurnLeavesAnEmptyLogAlone(t *testing.T) {
+// The usual append locks the gap that empty lists share. If it also inserted there, two lists would deadlock.
+func TestUsualAppendLeavesAnEmptyLogAlone(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.MariaDB)
+	usual, _ := appendsToAnEmptyLog(t, d)
+
+	result := must(poolOf(t, d.URL()).Exec(usual))(t)
+	if rows := must(result.RowsAffected())(t); rows != 0 {
+		t.Errorf("the append has inserted %d rows", rows)
+	}
+}
+
+// The cluster's row refuses one append, as during a restore, and accepts the next statement. A compaction has freed the
+// number 1, but no running replica would read a row with that number.
+func TestRefusedAppendGoesToTheEndOfTheLog(t *testing.T) {
 	t.Parallel()
 	d := sqltest.New(t, sqltest.MariaDB)
 	other := poolOf(t, d.URL())
 	db, proxy := split(t, d, d, nothing)
-	loser := must(tryOpen(t, db))(t)
+	log := loadedLog(t, db, "rescind")
+	admin(t, d, "UPDATE rescind_log SET seq = seq + 100; UPDATE rescind_clusters SET key_check = REPEAT('x', 16)")
 
-	var inTurn atomic.Pointer[string]
+	var isRefused atomic.Bool
 	proxy.use(func(statement string) bool {
-		switch {
-		case strings.Contains(statement, "AS previous"):
-			_, _ = other.Exec(statement)
-		case isAppend(statement):
-			inTurn.Store(&statement)
+		if isRefused.Load() {
+			if _, err := other.Exec("UPDATE rescind_clusters SET key_check = ?", make([]byte, 16)); err != nil {
+				t.Error(err)
+			}
 		}
+		isRefused.Store(isAppend(statement))
 		return false
 	})
-	fixtures.Eventually(t, "the replica loses a race", func() bool {
-		loser.revoke(t, rand.Text())
-		return inTurn.Load() != nil
-	})
-	loser.Close()
-	admin(t, d, "TRUNCATE rescind_log")
+	must(log, commitRecord(t.Context(), log, 1))(t)
+	wantNoGap(t, d)
+}
 
-	result := must(other.Exec(*inTurn.Load()))(t)
-	if rows := must(result.RowsAffected())(t); rows != 0 {
-		t.Errorf("the append has inserted %d rows", rows)
-	}
+// loadedLog returns the log of a list. It sends no statement by itself, so only its commits can notice a fault.
+func loadedLog(t *testing.T, db *sql.DB, list string) *sqllog.Log {
+	t.Helper()
+	p := &place{db: db, cluster: list}
+	storetest.Open(t, p)
+	return p.last
+}
+
+func commitRecord(ctx context.Context, log *sqllog.Log, n uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, fixtures.Patience)
+	defer cancel()
+	return log.Commit(ctx, durable.Batch{Records: []rescind.Record{storetest.Record(n, storetest.Far)}})
 }
 
 func wantNoDeadlock(t *testing.T, d *sqltest.Database) {

@@ -34,7 +34,7 @@ func TestGalera(t *testing.T) {
 	t.Run("a node lags", g.testLag)
 	t.Run("commits conflict", g.testConflicts)
 	t.Run("the first append", func(t *testing.T) { testFirstAppend(t, must(g.first.NewDatabase())(t)) })
-	t.Run("an append loses a race", func(t *testing.T) { testLostRace(t, must(g.first.NewDatabase())(t)) })
+	t.Run("an append between locks", func(t *testing.T) { testAppendBetweenLocks(t, must(g.first.NewDatabase())(t)) })
 	t.Run("a node loses its quorum", g.testQuorum)
 }
 

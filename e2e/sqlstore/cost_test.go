@@ -118,10 +118,9 @@ func (l longTables) callsFor(row int64) []statementCall {
 		ids = append(ids, keyOf(row+1+i))
 	}
 	return []statementCall{
-		{pattern: `^INSERT INTO rescind_log .* previous`, args: []any{row, data, key, row}},
 		{pattern: `^INSERT INTO rescind_log`, args: []any{row, data, key}},
 		{pattern: `^SELECT seq, `, args: []any{row}, columns: 3},
-		{pattern: `^SELECT COALESCE\((MIN|MAX)\(seq`, columns: 1},
+		{pattern: `^SELECT COALESCE\(MIN\(seq`, columns: 1},
 		{pattern: `^DELETE .*FROM rescind_log`, args: []any{min(row, l.deleteUpTo), row, row}},
 
 		{pattern: `^INSERT INTO rescind_peers .* pg_subscription`},

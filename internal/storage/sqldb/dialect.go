@@ -21,13 +21,23 @@ const (
 	// server, so it is compared as text. The last part of each steers a proxy; see mark.go. The pool adds the condition
 	// of its topology to MySQLIsPrimary.
 	PostgresIsPrimary = `current_setting('transaction_read_only') = 'off' AND ` + namesCatalog
-	MySQLIsPrimary    = `CONCAT(@@read_only) IN ('0', 'OFF') AND @@innodb_read_only = 0 AND ` + MySQLCommits +
-		` AND ` + asksForLastID
+	MySQLIsPrimary    = mysqlIsWritable + ` AND ` + MySQLCommits + ` AND ` + asksForLastID
+	mysqlIsWritable   = `CONCAT(@@read_only) IN ('0', 'OFF') AND @@innodb_read_only = 0`
 
 	// MySQLCommits is the part of MySQLIsPrimary that a write may test. With statement-based replication, a read-only
 	// standby runs the write too, and must not skip it. An INSERT with VALUES skips itself by a NULL in a column that
 	// allows none.
 	MySQLCommits = `@@autocommit = 1`
+
+	// MySQLCommitsAtPrimary is MySQLCommits for a write that must also stay off a former primary. A read-only server
+	// refuses writes by itself, but not those of an account with a right such as SUPER. The write returns ErrReadOnly
+	// there, and without autocommit. Like a query, it also fails while reads and writes reach different servers.
+	//
+	// EXP(1000) raises the error mysqlOverflow. A write that merely skipped itself could enter a binary log of
+	// statements, and a standby would then carry it out. The last part covers a session that only looks like a replay.
+	MySQLCommitsAtPrimary = `EXP(IF(` + mysqlMayWrite + `, 0, 1000)) > 0 AND ` + MySQLCommits
+	mysqlMayWrite         = `(` + mysqlIsWritable + ` AND ` + MySQLCommits + `) OR ` + mysqlIsReplaying
+	mysqlOverflow         = "1690"
 
 	// PostgresDurably ends a write. It makes the write's own transaction commit synchronously, if the server or the role
 	// has turned that off. It leaves a stricter level and the connection as they are.

@@ -27,7 +27,7 @@
 //
 // A query must have the condition [PostgresIsPrimary] or [MySQLIsPrimary], so that a former primary returns no rows.
 // The pool has the primary confirm an empty result. A write that must survive a crash needs [PostgresDurably] and
-// [MySQLCommits].
+// [MySQLCommits], or [MySQLCommitsAtPrimary].
 //
 // # Map of the source
 //
@@ -41,7 +41,7 @@
 //	connections.go  borrows connections, and replaces those that a failover has spoiled
 //	backlog.go      holds statements back while abandoned ones go on at the server
 //	label.go        labels statements, and finds them at the server
-//	binlog.go       keeps values out of MySQL's error log
+//	binlog.go       keeps values out of MySQL's error log, and lets a standby replay a write
 //	handover.go     passes connections on during a burst
 //	call.go         one use of one connection
 //	drivers.go      makes up for what drivers do with a cancelled context and a bad connection

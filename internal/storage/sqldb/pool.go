@@ -35,6 +35,7 @@ type statement struct {
 	// table is the table on which the statement surveys the topology. It is "" if the statement needs no survey.
 	table string
 
+	needsPrimary      bool // The caller's text has MySQLCommitsAtPrimary.
 	testsCommitsApart bool // The text lacks MySQLCommits; see mustTestCommitsApart.
 }
 
@@ -55,8 +56,9 @@ func (p *Pool) adapt(ctx context.Context, s SQL, isWrite bool) (*statement, erro
 	if !server.IsPostgres && verbOf(text) != "CREATE" {
 		adapted.table = server.qualify(firstTable(text))
 	}
+	adapted.needsPrimary = strings.Contains(text, MySQLCommitsAtPrimary)
 	if isWrite && server.mustTestCommitsApart(text) {
-		text = strings.ReplaceAll(text, MySQLCommits, "TRUE")
+		text = withoutCommitTests.Replace(text)
 		adapted.testsCommitsApart = true
 	}
 	adapted.text = server.qualify(text)
@@ -127,11 +129,16 @@ const galeraRepeats = 3
 
 // write runs the statement as a write.
 func (s *statement) write(c *call, args []any) (changed int64, err error) {
+	isRefused := func(t *topology) bool { return s.needsPrimary && t.isSplit }
 	t, err := s.topology(c, func(t *topology) bool {
-		return strings.HasSuffix(s.table, routineTable) && time.Since(t.surveyedAt) > surveyEvery
+		isSurveyDue := strings.HasSuffix(s.table, routineTable) && time.Since(t.surveyedAt) > surveyEvery
+		return isSurveyDue || isRefused(t)
 	})
 	if err != nil {
 		return 0, err
+	}
+	if isRefused(t) {
+		return 0, errSplit
 	}
 	if s.testsCommitsApart {
 		if err := s.server.checkPrimary(c); err != nil {
@@ -146,6 +153,9 @@ func (s *statement) write(c *call, args []any) (changed int64, err error) {
 	}
 	if errors.Is(err, errSkipped) {
 		return 0, nil
+	}
+	if s.needsPrimary && err != nil && codeOf(err) == mysqlOverflow {
+		return 0, ErrReadOnly
 	}
 	return changed, err
 }

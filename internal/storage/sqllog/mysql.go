@@ -30,30 +30,25 @@ var mysql = map[statement]string{
 	readOtherNames: `SELECT cluster FROM rescind_clusters WHERE cluster <> $1 AND ` + sqldb.MySQLIsPrimary + `
 		ORDER BY cluster LIMIT 5`,
 
-	// An insert that looks for the highest number itself locks the gap at the log's end. That gap may reach into another
-	// list. So a query finds the number first, and appendRow takes it as its last argument.
-	lastRow: `SELECT COALESCE(MAX(seq), 0) FROM rescind_log WHERE cluster = $1 HAVING ` + sqldb.MySQLIsPrimary,
-	// The row that was the last one must still exist. After a compaction or a restore, the next number may be free
-	// without being the log's end. Finding that row locks no gap.
-	appendRow: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, $5 + 1, $2, $3
-		FROM rescind_clusters AS own JOIN rescind_log AS previous ON previous.cluster = $1 AND previous.seq = $5
-		WHERE own.cluster = $1 AND own.key_check = $4 AND ` + sqldb.MySQLCommits,
-	// This insert must not read the log. Looking for a missing row locks the gap, and two such inserts would deadlock.
-	appendFirst: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, 1, $2, $3
-		FROM rescind_clusters WHERE cluster = $1 AND key_check = $4 AND ` + sqldb.MySQLCommits,
-	// This insert locks the gap at the log's end. Two of them would deadlock, so each first locks the cluster's row. The
+	// This insert finds the highest number itself. A number that a query has found is a round trip old, so a busy or
+	// distant replica would mostly lose the race for the next one.
+	//
+	// The insert locks the gap at the log's end. Two of them would deadlock, so each first locks the cluster's row. The
 	// server must read that row before the log, because the subquery depends on it.
 	//
-	// If the list has no rows, the statement inserts nothing, and the retry uses appendFirst. Empty lists can share one
-	// gap, so the inserts of two lists would deadlock there.
+	// If the list has no rows, the statement inserts nothing, and appendFirst follows. Empty lists can share one gap, so
+	// the inserts of two lists would deadlock there.
 	//
-	// MySQLCommits must stay in the outer query. MariaDB does not treat a subquery that reads a variable as a constant,
-	// and would read the whole log. A scan from a recent number is no alternative, because it locks a row of the next
-	// list.
-	appendInTurn: `INSERT INTO rescind_log (cluster, seq, id, data)
+	// The server's variables must stay in the outer query. MariaDB does not treat a subquery that reads a variable as a
+	// constant, and would read the whole log. A scan from a recent number is no alternative, because it locks a row of
+	// the next list.
+	appendRow: `INSERT INTO rescind_log (cluster, seq, id, data)
 		SELECT $1, (SELECT MAX(seq) + 1 FROM rescind_log WHERE cluster = own.cluster) AS next_seq, $2, $3
-		FROM rescind_clusters AS own WHERE own.cluster = $1 AND own.key_check = $4 AND ` + sqldb.MySQLCommits + `
+		FROM rescind_clusters AS own WHERE ` + sqldb.MySQLCommitsAtPrimary + ` AND own.cluster = $1 AND own.key_check = $4
 		HAVING next_seq IS NOT NULL FOR UPDATE`,
+	// This insert must not read the log. Looking for a missing row locks the gap, and two such inserts would deadlock.
+	appendFirst: `INSERT INTO rescind_log (cluster, seq, id, data) SELECT $1, 1, $2, $3
+		FROM rescind_clusters WHERE ` + sqldb.MySQLCommitsAtPrimary + ` AND cluster = $1 AND key_check = $4`,
 	readRows: `SELECT seq, id, CASE WHEN seq > $2 THEN data END FROM rescind_log
 		WHERE cluster = $1 AND seq >= $2 AND ` + sqldb.MySQLIsPrimary + ` ORDER BY seq LIMIT ` + stepText,
 	firstRow: `SELECT COALESCE(MIN(seq), 0) FROM rescind_log WHERE cluster = $1 HAVING ` + sqldb.MySQLIsPrimary,

@@ -3,7 +3,6 @@ package sqllog
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -60,7 +59,7 @@ func (p pool) exec(ctx context.Context, s statement, args ...any) (int64, error)
 	case s == insertCutover:
 		return p.insertCutover(ctx, server)
 	case s == appendRow && !server.IsPostgres:
-		return p.appendInMySQL(ctx, p.withCluster(args))
+		return p.appendInMySQL(ctx, args)
 	case s == deleteClaims && !server.IsPostgres:
 		var lastExpiry int64
 		var lastDigest []byte
@@ -69,32 +68,32 @@ func (p pool) exec(ctx context.Context, s statement, args ...any) (int64, error)
 		}
 		args = append(args, lastExpiry, lastDigest)
 	}
+	return p.write(ctx, s, args)
+}
 
+// appendInMySQL takes one statement, unless the list has no rows.
+func (p pool) appendInMySQL(ctx context.Context, args []any) (int64, error) {
+	changed, err := p.write(ctx, appendRow, args)
+	if err != nil || changed > 0 {
+		return changed, err
+	}
+
+	// The cluster's row may have refused the append, and accept the next one. The number 1 is free after a compaction
+	// too, but no running replica would read that row.
+	var first int64
+	if _, err := p.query(ctx, firstRow, nil, []any{&first}, nil); err != nil {
+		return 0, err
+	}
+	if hasRows := first > 0; hasRows {
+		return 0, nil
+	}
+	return p.write(ctx, appendFirst, args)
+}
+
+func (p pool) write(ctx context.Context, s statement, args []any) (int64, error) {
 	release := p.turns.take(ctx, s)
 	defer release()
 	return p.Exec(ctx, s.sql(), p.withCluster(args)...)
-}
-
-// appendInMySQL first tries the number after the last row. If another replica has taken that number, it queues up at
-// the server. A distant replica would lose every further race too, because its number is a round trip old.
-func (p pool) appendInMySQL(ctx context.Context, args []any) (int64, error) {
-	var last int64
-	if _, err := p.query(ctx, lastRow, nil, []any{&last}, nil); err != nil {
-		return 0, err
-	}
-
-	attempt, attemptArgs := appendFirst, args
-	if last > 0 {
-		attempt, attemptArgs = appendRow, append(args, last)
-	}
-
-	release := p.turns.take(ctx, appendRow)
-	defer release()
-	changed, err := p.Exec(ctx, attempt.sql(), attemptArgs...)
-	if errors.Is(err, sqldb.ErrConflict) {
-		return p.Exec(ctx, appendInTurn.sql(), args...)
-	}
-	return changed, err
 }
 
 func (p pool) query(ctx context.Context, s statement, args, columns []any, each func() error) (int, error) {

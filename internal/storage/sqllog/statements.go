@@ -25,13 +25,11 @@ const (
 
 	// Like a conflict, an append changes no row unless the cluster's row has the given key check.
 
-	appendRow    // id, data, key check; inserts at the highest number plus one, or conflicts
-	appendFirst  // like appendRow, but inserts the number 1; only MySQL needs this
-	appendInTurn // like appendRow, but waits for other appends, and leaves an empty log alone; only MySQL needs this
-	readRows     // from -> number, id, data; at most one step, in order; the row numbered from has no data
-	lastRow      // -> the highest number, or 0; only MySQL needs this
-	firstRow     // -> the lowest number, or 0
-	deleteRows   // up to, anchor's number, anchor's id; deletes nothing unless the anchor exists
+	appendRow   // id, data, key check; inserts at the highest number plus one, or conflicts; MySQL's needs a row
+	appendFirst // like appendRow, but inserts the number 1; only MySQL needs this
+	readRows    // from -> number, id, data; at most one step, in order; the row numbered from has no data
+	firstRow    // -> the lowest number, or 0
+	deleteRows  // up to, anchor's number, anchor's id; deletes nothing unless the anchor exists
 
 	registerPeer  // node, data, lifetime, key check; changes nothing unless the cluster's row has that check
 	renewPeer     // node, data, lifetime; changes only an unexpired row
