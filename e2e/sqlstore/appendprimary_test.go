@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"rescind"
@@ -126,4 +127,29 @@ func TestAppendFailsWhileReadsAreSplit(t *testing.T) {
 
 	proxy.use(nothing)
 	must(log, commitRecord(t.Context(), log, 1))(t)
+}
+
+// A session's mode decides whether some errors are mere warnings.
+func TestAppendNeedsThePrimaryInEveryMode(t *testing.T) {
+	t.Parallel()
+	d := ownDatabase(t, sqltest.MariaDB)
+	admin(t, d, "GRANT ALL ON *.* TO "+sqltest.User)
+	for _, mode := range []string{"", "TRADITIONAL", "ANSI"} {
+		db := openByName("mysql")(t, d.DSN()+"?sql_safe_updates=1&sql_mode=%27"+mode+"%27", 1)
+		testDemotion(t, d, loadedLog(t, db, "mode-"+mode))
+	}
+}
+
+// With innodb_read_only, the server may refuse the insert before it tests the condition.
+func TestAppendToReadOnlyStorage(t *testing.T) {
+	t.Parallel()
+	d := ownDatabase(t, sqltest.MariaDB)
+	log := loadedLog(t, poolOf(t, d.URL()), "rescind")
+
+	// The server cannot recover from a crash while it is read-only.
+	d.Server.Process().Stop(syscall.SIGTERM, fixtures.Patience)
+	must(d, d.Server.RestartWith("--innodb-read-only"))(t)
+	if trouble := refusalOf(t, log); !errors.Is(trouble, sqldb.ErrReadOnly) {
+		t.Errorf("the trouble is: %v", trouble)
+	}
 }
