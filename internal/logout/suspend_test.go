@@ -79,6 +79,10 @@ func TestADecisionIsConfirmedOnlyWithAllItsRecords(t *testing.T) {
 			hasBefore: true, failures: map[int]error{1: rescind.ErrFull},
 			writes: "ban:shop", err: rescind.ErrFull,
 		},
+		"a failed lift of a copy ends the call": {
+			lifts: true, hasCopy: true, failures: map[int]error{1: rescind.ErrUnavailable},
+			writes: "lift:app", err: rescind.ErrUnavailable,
+		},
 		"an unconfirmed record": {
 			hasBefore: true, failures: map[int]error{3: rescind.ErrUnconfirmed},
 			writes: "ban:shop revoke:i revoke:shop!", err: rescind.ErrUnconfirmed,
