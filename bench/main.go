@@ -28,6 +28,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
+	"log"
 	"os"
 	"os/signal"
 	"runtime"
@@ -145,6 +147,12 @@ func main() {
 	if !found {
 		usage()
 		os.Exit(2)
+	}
+
+	// Package net/http logs the bytes that a server sends after an answer's end, and those may hold a token. The other
+	// commands call only their own servers, and some of them are such servers, whose logs explain a failure.
+	if callsUsersServers := c.name == "propagation" || c.name == "load"; callsUsersServers {
+		log.SetOutput(io.Discard)
 	}
 	if c.measure(ctx, os.Args[2:]) != nil {
 		os.Exit(1)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 	"time"
 )
@@ -181,6 +182,10 @@ func Redact(flag, value string) string {
 	switch flag {
 	case "login-body":
 		if value != defaultLoginBody && !strings.HasPrefix(value, "@") {
+			return hidden
+		}
+	case "admin-token-file", "signing-key-file", "tokens-file", "ca-file": // A run that ignores the flag records it too.
+		if _, err := os.Stat(value); err != nil && value != "" {
 			return hidden
 		}
 	case "accept": // The text is part of a logged-in user's answer.
