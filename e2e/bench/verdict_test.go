@@ -115,6 +115,44 @@ func TestACertificateForAnotherHost(t *testing.T) {
 	}
 }
 
+func TestABodyAfter204IsNotLogged(t *testing.T) {
+	t.Parallel()
+	api := proxyTo(t, startDelayedAPI(t))
+	addr := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/logout" {
+			api.ServeHTTP(w, r)
+			return
+		}
+		api.ServeHTTP(httptest.NewRecorder(), r)
+		conn, _, err := http.NewResponseController(w).Hijack() // Package http would not send this body.
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		defer conn.Close()
+		io.WriteString(conn, "HTTP/1.1 204 No Content\r\n\r\nhunter2")
+	}))
+
+	for _, args := range [][]string{
+		shortRuns["propagation"],
+		{"load", "--duration", "100ms", "--users", "5", "--logout-everywhere", "none"},
+	} {
+		t.Run(args[0], func(t *testing.T) {
+			if r := run(t, append(args, "--api", "http://"+addr)...); strings.Contains(r.output, "hunter2") {
+				t.Errorf("the output has the body:\n%s", r.output)
+			}
+		})
+	}
+}
+
+func TestTheManualWarnsOfALogoutThatFailsWith200(t *testing.T) {
+	t.Parallel()
+	page := strings.Join(strings.Fields(fixtures.ReadText(t, "../../docs/performance/your-logout.md")), " ")
+	if !strings.Contains(page, "GraphQL") || !strings.Contains(page, "with curl first") {
+		t.Error("the page does not say to try a GraphQL logout with curl first")
+	}
+}
+
 func TestTheLimitsNameTheProxyVariables(t *testing.T) {
 	t.Parallel()
 	_, limits, _ := strings.Cut(fixtures.ReadText(t, "../../bench/README.md"), "### What it cannot do")

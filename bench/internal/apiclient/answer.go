@@ -120,8 +120,8 @@ func (a Answer) explainRefusal() string {
 		return "the logout is refused. It may need " + a.missingFromLogout() +
 			", or a --header with Origin or a CSRF value, such as 'X-CSRF-Token: {cookie:NAME}'"
 	case a.route.flag == "refresh":
-		return "the refresh is refused. It gets the login's other cookies, and no access token. " +
-			"It may need a body after its path, such as refresh_token={json:refresh_token}, or a --refresh-header"
+		return "the refresh is refused. It may need a body after its path, such as " +
+			"refresh_token={json:refresh_token}, or a header, such as --refresh-header 'Authorization: Bearer {token}'"
 	}
 	return "the request is refused. It may need a body after its path, or a --header"
 }

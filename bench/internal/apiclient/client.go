@@ -35,6 +35,8 @@ type Client struct {
 
 	// survey is nil until some token has passed at every replica, which shows that the flags are right.
 	survey atomic.Pointer[survey]
+
+	renewsItself atomic.Bool // See [Client.RenewsItself].
 }
 
 // Open validates the description, reads its files and resolves its names. It sends no request. The caller must close

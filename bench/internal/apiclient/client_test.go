@@ -314,3 +314,31 @@ func TestTLS(t *testing.T) {
 	d.URLs = strings.Replace(plain.URL, "http", "https", 1)
 	expectError(t, useRoutes(t, d), "does not speak TLS")
 }
+
+func TestAHeaderThatOpensTheCheckIsNamed(t *testing.T) {
+	for opener, want := range map[string]string{
+		"Authorization": "--header 'Authorization' lets that request in",
+		"X-Api-Key":     "--header 'X-Api-Key' lets that request in",
+		"":              "cannot show a logout. Give a route that needs a login",
+	} {
+		t.Run(want, func(t *testing.T) {
+			accepts := func(_ http.ResponseWriter, r *http.Request) bool {
+				return opener == "" || r.Header.Get(opener) != ""
+			}
+			d := apitest.Serve(t, apitest.Routes(http.NotFound, http.NotFound, accepts))
+			d.Headers = []string{"Origin: here", "Authorization: Basic " + secret, "X-Api-Key: " + secret}
+			expectError(t, useRoutes(t, d), want)
+		})
+	}
+}
+
+func TestAFileFlagIsRecordedOnlyIfItNamesAFile(t *testing.T) {
+	path := writeFile(t, "")
+	for _, flag := range []string{"admin-token-file", "signing-key-file", "tokens-file", "ca-file"} {
+		for value, want := range map[string]string{"": "", path: path, secret: "(hidden)"} {
+			if got := apiclient.Redact(flag, value); got != want {
+				t.Errorf("--%s %q is recorded as %q, want %q", flag, value, got, want)
+			}
+		}
+	}
+}

@@ -25,6 +25,9 @@ func (c *Client) Evidence() []report.Fact {
 	if c.HasRefresh() {
 		sent += fmt.Sprintf("; after each window, %v", c.refresh)
 	}
+	if c.RenewsItself() {
+		sent += " with the token itself"
+	}
 	controls := "before a logout, every URL accepted the token, and none accepted a request without a login"
 	if c.HasRefresh() {
 		controls += "; --refresh gave a working token"
@@ -120,10 +123,8 @@ func (c *Client) untriedRefresh() (where string, isNamed bool) {
 		return "", false
 	}
 	t := s.token
-	for _, f := range slices.Concat(t.credentials, fieldsOfCookies(t.original)) {
-		if f.place != t.from && refreshName.MatchString(f.name) {
-			return f.place.String(), true
-		}
+	if p, exists := t.namedRefreshToken(); exists {
+		return p.String(), true
 	}
 	for _, held := range t.original {
 		isApart := !t.isCookie() || !held.coversPath(c.Check.Path())
@@ -132,4 +133,14 @@ func (c *Client) untriedRefresh() (where string, isNamed bool) {
 		}
 	}
 	return "", false
+}
+
+// namedRefreshToken returns the place of another value of the login whose name says that it is a refresh token.
+func (t Token) namedRefreshToken() (p place, exists bool) {
+	for _, f := range slices.Concat(t.credentials, fieldsOfCookies(t.original)) {
+		if f.place != t.from && refreshName.MatchString(f.name) {
+			return f.place, true
+		}
+	}
+	return place{}, false
 }

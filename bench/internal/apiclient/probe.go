@@ -30,13 +30,25 @@ func (c *Client) Probe(ctx context.Context) error {
 		a := c.persist(ctx, Answer.Failed, func() Answer { return c.Ask(ctx, at, Token{isMadeUp: true}) })
 		switch {
 		case a.Accepted():
-			return a.errorf("it accepts a request without any token, so it cannot show a logout. " +
-				"Give a route that needs a login, or --accept with a text that only a logged-in user gets")
+			return a.errorf("it accepts a request without any token, so it cannot show a logout. %s",
+				c.explainOpenRoute(ctx, at))
 		case a.Refused(), slices.Contains(missingTokenStatuses, a.Status):
 			return nil
 		}
 		return a.Err()
 	})
+}
+
+// explainOpenRoute names the --header without which --check refuses a request that has no token, if there is one.
+func (c *Client) explainOpenRoute(ctx context.Context, at *Replica) string {
+	const advice = "a route that needs a login, or --accept with a text that only a logged-in user gets"
+	for _, h := range c.headers {
+		if c.Ask(ctx, at, Token{isMadeUp: true, omittedHeader: h.name}).Refused() {
+			return fmt.Sprintf("--header '%s' lets that request in, and goes with every request. If only the login "+
+				"needs it, log in by hand, and give --tokens-file in its place. Otherwise give %s", h.name, advice)
+		}
+	}
+	return "Give " + advice
 }
 
 // Acquire returns a token of the user that every replica has accepted.
@@ -65,7 +77,7 @@ func (c *Client) Acquire(ctx context.Context, at *Replica, user int) (t Token, e
 	if err := c.surveyVariants(ctx, at, t); err != nil {
 		return t, err
 	}
-	if t.isRenewed() && c.awaitPass(ctx, at, t).Refused() { // The survey's outdated cookie has ended the session.
+	if c.awaitPass(ctx, at, t).Refused() { // The survey's outdated or missing cookie has ended the session.
 		return c.Acquire(ctx, at, user)
 	}
 	return t, nil

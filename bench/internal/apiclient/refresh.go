@@ -17,9 +17,32 @@ import (
 // HasRefresh reports whether --refresh is given.
 func (c *Client) HasRefresh() bool { return c.refresh != nil }
 
-// ProveRefresh fails unless --refresh gives a working token before a logout. It has a login of its own, because refresh
-// tokens rotate. It returns that login's token, and the one from the refresh.
-func (c *Client) ProveRefresh(ctx context.Context) (login, renewed Token, err error) {
+// RenewsItself reports whether --refresh gets the token itself, which [Client.ProveRefresh] decides.
+func (c *Client) RenewsItself() bool { return c.renewsItself.Load() }
+
+// hidesToken reports whether the route gets the token only where its own flags place it. An API that sees a dead token
+// may end the whole session, so a thief with a refresh token does not show it.
+func (c *Client) hidesToken(route *Route) bool { return route == c.refresh && !c.RenewsItself() }
+
+// ProveRefresh fails unless --refresh gives a working token before a logout. If the route gives none without the token,
+// and the login names no refresh token, then the route gets the token itself from now on.
+func (c *Client) ProveRefresh(ctx context.Context) error {
+	login, _, err := c.LogInAndRefresh(ctx)
+	failure, isAnswer := errors.AsType[answerError](err)
+	isRefused := isAnswer && !failure.answer.Unavailable() && failure.answer.Status != http.StatusTooManyRequests
+	_, hasRefreshToken := login.namedRefreshToken()
+	if !isRefused || login.value == "" || hasRefreshToken {
+		return err
+	}
+
+	c.renewsItself.Store(true)
+	_, _, err = c.LogInAndRefresh(ctx)
+	return err
+}
+
+// LogInAndRefresh returns a login's token, and a working one from --refresh. It has a login of its own, because refresh
+// tokens rotate. If only the refresh fails, it returns the login's token with the error.
+func (c *Client) LogInAndRefresh(ctx context.Context) (login, renewed Token, err error) {
 	at := c.Replicas[0]
 	if login, err = c.logInPatiently(ctx, at, 1); err != nil {
 		return Token{}, Token{}, err
@@ -38,7 +61,7 @@ func (c *Client) ProveRefresh(ctx context.Context) (login, renewed Token, err er
 	}
 	if err != nil {
 		const rule = "--refresh must work before a logout, or its refusal afterwards would prove nothing"
-		return Token{}, Token{}, fmt.Errorf("%w. %s", err, rule)
+		return login, Token{}, fmt.Errorf("%w. %s", err, rule)
 	}
 	return login, c.withVariants(renewed), nil
 }

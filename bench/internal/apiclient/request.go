@@ -65,7 +65,7 @@ func (c *Client) newRequest(ctx context.Context, base string, route *Route, t To
 	isBasic := strings.HasPrefix(request.Header.Get(bearer.name), "Basic ")
 	isFromClient := isBasic && route.isLogout() && len(route.body.holes) > 0
 	isPlaced := isAuthorized || route.has(theToken) || (isFromClient && slices.Contains(t.places, bearer))
-	addsToken := !isPlaced && route != c.refresh
+	addsToken := !isPlaced && !c.hidesToken(route)
 	if addsToken {
 		t.addToHeaders(request.Header)
 	}
@@ -88,14 +88,16 @@ func (c *Client) addHeaders(request *http.Request, route *Route, t Token) (isAut
 
 	var overrides []header
 	general := t
-	if route == c.refresh { // An API that sees a dead token may end the whole session, so a thief does not show it.
+	if route == c.refresh {
 		overrides = c.refreshHeaders
+	}
+	if c.hidesToken(route) {
 		general = t.withoutToken()
 	}
 	for _, h := range c.headers {
 		isOverridden := slices.ContainsFunc(overrides, func(o header) bool { return o.name == h.name })
 		masksPart := t.isPart() && h.placesToken() && !h.value.has(theToken)
-		if !isOverridden && !masksPart {
+		if !isOverridden && !masksPart && h.name != t.omittedHeader {
 			add(h, general)
 		}
 	}

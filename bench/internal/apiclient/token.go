@@ -24,6 +24,8 @@ type Token struct {
 	credentials []field // These values of the login's answer may be tokens.
 	isMadeUp    bool    // The probe has no login, so every placeholder gets a made-up value.
 
+	omittedHeader string // The probe leaves out the --header of this name.
+
 	jar               *jar
 	original          []cookie // The jar had these cookies after the login.
 	checksWithCookies bool     // Checks carry all cookies, and not only the token's.

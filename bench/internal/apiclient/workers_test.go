@@ -146,3 +146,20 @@ func TestASessionThatEndsOnAnOutdatedCookieIsReplaced(t *testing.T) {
 		}
 	})
 }
+
+func TestASessionThatEndsOnAMissingCookieIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := new(apitest.API)
+		login := func(w http.ResponseWriter, _ *http.Request) { apitest.SetCookies(w, "s="+api.Issue(), "key=k") }
+		logout := func(_ http.ResponseWriter, r *http.Request) { api.End(apitest.CookieOf(r, "s")) }
+		needsBoth := func(w http.ResponseWriter, r *http.Request) bool {
+			if apitest.CookieOf(r, "key") == "" {
+				logout(w, r)
+			}
+			return api.IsLive(apitest.CookieOf(r, "s"))
+		}
+		if err := useRoutes(t, apitest.Serve(t, apitest.Routes(login, logout, needsBoth))); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -36,8 +36,8 @@ func (t *Thief) renews(ctx context.Context, token apiclient.Token, user int) (bo
 
 // Confirm checks that the run's first and last tokens are still refused while a new login passes, also at --refresh.
 // Without that control, an API that blocks the bench with 403 would seem to have logged them out. Call it after Run,
-// with its trials. With --refresh, it then lets the thief refresh before one more logout. A thief who still has access
-// is no error here, but a verdict, which [Thief.Show] reports.
+// with its trials. With --refresh, it then lets the thief refresh before one more logout. Last come the logouts that a
+// request spans. A thief who still has access is no error here, but a verdict, which [Thief.Show] reports.
 func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 	hasFailed := func(trial Trial) bool { return trial.IsNeverRefused() || trial.Renewed }
 	if trials.count(hasFailed) > 0 {
@@ -47,6 +47,9 @@ func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 	control, err := t.client.Acquire(ctx, t.client.Replicas[0], t.users+1)
 	if err != nil && !errors.Is(err, apiclient.ErrNoSuchUser) {
 		return err
+	}
+	if t.client.FileTokens() == 0 { // A file's token is still unused, but a login may work only once for each user.
+		t.users++
 	}
 	for _, token := range []apiclient.Token{t.first, t.last} {
 		if token.Equal(control) && token.Expiry().After(time.Now()) { // JWTs without an ID are equal within a second.
@@ -62,15 +65,20 @@ func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 	}
 
 	if t.client.HasRefresh() {
-		return t.refreshEarly(ctx)
+		if err := t.refreshEarly(ctx); err != nil {
+			return err
+		}
 	}
-	return nil
+	if !t.client.MaySpan() {
+		return nil
+	}
+	return t.spanLogouts(ctx, trials)
 }
 
 // refreshEarly makes a trial in which the thief refreshes first. The user's logout then names none of the thief's
 // tokens, so it must end the whole session. The other trials cannot do this, because a refresh may end their token.
 func (t *Thief) refreshEarly(ctx context.Context) error {
-	login, renewed, err := t.client.ProveRefresh(ctx)
+	login, renewed, err := t.client.LogInAndRefresh(ctx)
 	if err != nil {
 		return err
 	}

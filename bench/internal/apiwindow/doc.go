@@ -10,6 +10,7 @@
 // refusals in a row as a balancer does.
 //
 // A [Thief] makes trials on a schedule, and [Thief.Show] reports them. The file verdict.go decides what they mean.
+// The files comeback.go and spanning.go have the attempts that follow those trials.
 //
 // # Resolution and load
 //

@@ -29,8 +29,8 @@ const (
 type pursuit struct {
 	thief  *Thief
 	token  apiclient.Token
-	isWary bool // See [Thief.isWary].
-	began  time.Time
+	isWary bool      // See [Thief.isWary].
+	began  time.Time // The logout is sent at this time. If it is zero, run sets it.
 
 	// sendLogout makes the user's logout.
 	sendLogout func(context.Context, *apiclient.Replica) (apiclient.Answer, error)
@@ -60,7 +60,7 @@ func (p *pursuit) run(ctx context.Context, at int) (Trial, error) {
 	for range p.thief.client.Replicas {
 		p.replicas = append(p.replicas, newSighting())
 	}
-	p.began = time.Now()
+	p.began = cmp.Or(p.began, time.Now())
 	trial := Trial{Replica: at}
 
 	group, groupCtx := errgroup.WithContext(ctx)

@@ -15,11 +15,15 @@ import (
 const maxRows = 8
 
 // Show reports the thief's trials, of which there must be at least one. It returns the verdict as an error if the
-// thief has kept access.
+// thief has kept access. A spanned logout joins the trials only if its token has lived longer than theirs.
 func (t *Thief) Show(r *report.Result, trials Trials) error {
+	revivals := t.revivals(trials)
+	trials = slices.Concat(trials, revivals)
 	t.showFigures(r, trials)
 
-	text, hasFailed := t.factsOf(trials).verdict()
+	f := t.factsOf(trials)
+	f.revivals = revivals
+	text, hasFailed := f.verdict()
 	if hasFailed {
 		return r.Fail(errors.New(text))
 	}
@@ -35,12 +39,14 @@ func (t *Thief) factsOf(trials Trials) facts {
 		worstReplica:  t.byReplica(trials)[0].Name,
 		hasWorkers:    t.hasWorkers(),
 		hasRefresh:    t.client.HasRefresh(),
+		renewsItself:  t.client.RenewsItself(),
 		trials:        trials,
 		summary:       t.Summary(trials),
 		pace:          t.pace,
 		isExhausted:   t.exhausted != nil,
 		revival:       t.revival,
 		early:         t.early,
+		lacksSpanned:  len(t.spanned) == 0,
 		checkCaveat:   t.client.CheckCaveat(),
 		refreshCaveat: t.client.RefreshCaveat(),
 	}
@@ -116,6 +122,9 @@ func (t *Thief) describeChecks(trials Trials) report.Fact {
 		count(len(t.client.Replicas), "URL"), count(len(trials), "logout"), t.client.Logout)
 	if t.early != nil {
 		text += "; before one more logout, the thief used --refresh"
+	}
+	if len(t.spanned) > 0 {
+		text += "; a request spanned " + count(len(t.spanned), "logout") + " at the end"
 	}
 	if t.hasWorkers() {
 		text += "; a URL accepted a token after refusing it, so it counts as several workers"

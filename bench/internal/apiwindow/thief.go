@@ -59,6 +59,7 @@ type Thief struct {
 	pace    time.Duration   // The latest run has needed this long for each logout.
 	revival error           // Confirm sets this error if a logged-out token works again.
 	early   *Trial          // Confirm sets this trial, in which the thief has refreshed before the logout.
+	spanned Trials          // Confirm sets these trials, in each of which a request has spanned the logout.
 
 	mu           sync.Mutex // mu guards the fields below during Run.
 	trials       Trials
@@ -87,7 +88,7 @@ func (t *Thief) Prepare(ctx context.Context) (err error) {
 		return err
 	}
 	if t.client.HasRefresh() {
-		if _, _, err := t.client.ProveRefresh(ctx); err != nil {
+		if err := t.client.ProveRefresh(ctx); err != nil {
 			return err
 		}
 	}
@@ -118,6 +119,10 @@ func (t *Thief) Run(ctx context.Context, s Schedule) (Trials, error) {
 
 		isTooLate := i > 0 && time.Since(began) >= s.Duration+allowedDelay
 		if isTooLate || t.isExhausted() || trialsCtx.Err() != nil {
+			break
+		}
+		if t.needsRestOfFile() {
+			t.update(func() { t.exhausted = errRestOfFile })
 			break
 		}
 		t.users++

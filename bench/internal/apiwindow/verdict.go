@@ -22,8 +22,9 @@ type facts struct {
 
 	worstReplica string // This replica has most often accepted a token after the timeout.
 
-	hasWorkers bool // Some URL has accepted a token after refusing it.
-	hasRefresh bool
+	hasWorkers   bool // Some URL has accepted a token after refusing it.
+	hasRefresh   bool
+	renewsItself bool // --refresh takes the token itself, and no refresh token.
 
 	trials      Trials
 	summary     string        // This is [Thief.Summary] of the trials.
@@ -32,6 +33,9 @@ type facts struct {
 
 	revival error  // This error is nil unless a logged-out token has passed at the end of the run.
 	early   *Trial // This trial is nil unless the thief has refreshed before one more logout.
+
+	revivals     Trials // These are the last of the trials. See [Thief.revivals].
+	lacksSpanned bool   // No request has spanned a logout.
 
 	checkCaveat, refreshCaveat string // Each names a token that was not tried, or is empty.
 }
@@ -49,9 +53,18 @@ func (f facts) verdict() (text string, hasFailed bool) {
 		result = f.revival.Error()
 		next = "Look for a worker that misses or forgets logouts, a login that revives old tokens, " +
 			"or a rate limit that caused the earlier refusals"
+	case f.revivals.count(Trial.IsNeverRefused) > 0:
+		result = fmt.Sprintf("a request that is under way can undo the logout: %s ended the token, "+
+			"but after one that a request spanned, it still worked %v later%s",
+			count(len(f.trials)-1, "logout"), f.timeout, f.describeWay())
+		next = "That request has probably saved the session again, so let it update only a session that still exists"
 	case f.trials.count(Trial.IsNeverRefused) > 0:
 		result = f.describeEndless() + f.describeWay()
 		next = f.adviseOnEndless()
+	case renewed > 0 && f.renewsItself:
+		result = fmt.Sprintf("the logged-out token still renews itself: it gave a working token after %d of %s%s",
+			renewed, f.logouts(), f.describeWay())
+		next = "Make the route of --refresh refuse logged-out tokens"
 	case renewed > 0:
 		result = fmt.Sprintf("the refresh token outlives the logout: it gave a working token after %d of %s%s",
 			renewed, f.logouts(), f.describeWay())
@@ -127,7 +140,14 @@ func (f facts) describeWindow() string {
 	if way := f.trials.otherWay(); way != "" {
 		text += "; the thief got in with " + way
 	}
-	if f.hasRefresh {
+	if len(f.revivals) > 0 {
+		window := report.Number(measure.Millis(f.revivals.longestWindow()))
+		text += fmt.Sprintf("; after a logout that a request spanned, the token still worked for %s ms", window)
+	}
+	switch {
+	case f.renewsItself:
+		text += "; --refresh refused it too"
+	case f.hasRefresh:
 		text += "; the refresh token was refused"
 	}
 	if f.hasEarlyGain() {
@@ -142,6 +162,8 @@ func (f facts) coverage(hasFailed bool) string {
 	text := "This covers only " + f.check + ": other routes were not tested, and rare faults are not excluded"
 	if hasFailed {
 		text = "The run checked only " + f.check
+	} else if f.lacksSpanned {
+		text += "; a request that spans the logout was not tried"
 	}
 	for _, caveat := range []string{f.checkCaveat, f.refreshCaveat} {
 		if caveat != "" {
@@ -166,8 +188,8 @@ func (f facts) adviseOnGaps() string {
 	case len(f.trials) >= enoughLogouts:
 		steps = append(steps, "Next, run again with --check at other routes that serve data")
 	case f.isExhausted:
-		steps = append(steps, fmt.Sprintf("%s, so run again with %d accounts for {n}, or as many lines in --tokens-file",
-			tooFew, enoughLogouts))
+		steps = append(steps, fmt.Sprintf("%s, so run again with %d accounts for {n}, or %d lines in --tokens-file",
+			tooFew, enoughLogouts, enoughLogouts*spannedShare/(spannedShare-1)))
 	default:
 		steps = append(steps, fmt.Sprintf("%s, so run for longer: --duration %v --rounds 1 should give %d or more",
 			tooFew, duration, enoughLogouts))

@@ -48,7 +48,7 @@ func TestTheVerdict(t *testing.T) {
 				f.isExhausted = true
 			},
 			want: []string{allClear + " (median of 1 logout)", covers,
-				"1 logout is too few, so run again with 20 accounts for {n}, or as many lines in --tokens-file"},
+				"1 logout is too few, so run again with 20 accounts for {n}, or 25 lines in --tokens-file"},
 		},
 		"tokens that were not tried": {
 			change: func(f *facts) {
