@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"rescind/internal/testing/netfault"
 )
 
 // OpenLoop calls f for 0 to n-1 at a fixed rate, each call in its own goroutine, and returns when all calls have
@@ -24,17 +26,11 @@ func OpenLoop(ctx context.Context, rate, n int, f func(i int, due time.Time)) (s
 func OnSchedule(
 	ctx context.Context, n int, dueAt func(i int) time.Time, f func(i int, due time.Time),
 ) (started int, err error) {
-	clock, err := newPreciseTimer()
-	if err != nil {
-		return 0, err
-	}
-	defer clock.close()
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for i := range n {
 		due := dueAt(i)
-		clock.sleep(time.Until(due))
-		if ctx.Err() != nil {
+		if !netfault.Sleep(ctx, time.Until(due)) {
 			return i, ctx.Err()
 		}
 		calls.Go(func() { f(i, due) })

@@ -93,6 +93,7 @@ type Link struct {
 	accepted atomic.Int64
 
 	delay    time.Duration
+	sleep    func(context.Context, time.Duration) bool // It is Sleep, except on virtual time.
 	dial     func(ctx context.Context, addr string) (net.Conn, error)
 	listener net.Listener
 	ctx      context.Context
@@ -115,6 +116,7 @@ func NewLink(cfg Config) (*Link, error) {
 	if l.dial == nil {
 		l.dial = dialTCP
 	}
+	l.sleep = Sleep
 	l.Back.nats = cfg.NATS
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	l.running.Go(l.accept)
@@ -190,7 +192,7 @@ func (l *Link) connect(near net.Conn) {
 	defer end()
 	to, open := l.enter(near, end)
 	defer l.leave(near)
-	if !open || !sleep(ctx, l.delay) || l.There.wait(ctx) == Hold {
+	if !open || !l.sleep(ctx, l.delay) || l.There.wait(ctx) == Hold {
 		return
 	}
 	far, err := l.dial(ctx, to)
@@ -233,7 +235,7 @@ func (l *Link) carry(ctx context.Context, dst io.Writer, src io.ReadCloser, d *D
 	var reading sync.WaitGroup
 	reading.Go(func() { l.read(ctx, bufio.NewReader(src), d, parts) })
 	for p := range parts {
-		if !sleep(ctx, time.Until(p.due)) || d.wait(ctx) == Hold {
+		if !l.sleep(ctx, time.Until(p.due)) || d.wait(ctx) == Hold {
 			break
 		}
 		d.bytes.Add(int64(len(p.data))) // count first, so that a reader of the data finds it counted
@@ -281,19 +283,4 @@ func (d *Direction) next(src *bufio.Reader) (data []byte, droppable bool, err er
 	content := make([]byte, size+len("\r\n"))
 	_, err = io.ReadFull(src, content)
 	return append(line, content...), true, err
-}
-
-// sleep returns false if ctx ended before d had passed.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -19,11 +19,16 @@ import (
 
 const far = 80 * time.Millisecond
 
+func virtualSleep(_ context.Context, d time.Duration) bool {
+	time.Sleep(d)
+	return true
+}
+
 // TestDelayAndOrder: each write comes out exactly a delay later, in order,
 // however many are under way. The time is virtual.
 func TestDelayAndOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &Link{delay: far}
+		l := &Link{delay: far, sleep: virtualSleep}
 		in, src := net.Pipe()
 		dst, out := net.Pipe()
 		done := make(chan struct{})
@@ -237,7 +242,7 @@ func TestDrop(t *testing.T) {
 		want string
 	}{{false, Drop, ""}, {true, Pass, said}, {true, Drop, "PING\r\nPONG\r\n"}} {
 		var out strings.Builder
-		new(Link).carry(t.Context(), &out, io.NopCloser(strings.NewReader(said)),
+		(&Link{sleep: virtualSleep}).carry(t.Context(), &out, io.NopCloser(strings.NewReader(said)),
 			&Direction{nats: c.nats, mode: c.mode})
 		if out.String() != c.want {
 			t.Errorf("NATS %v, mode %v: %q came out, want %q", c.nats, c.mode, &out, c.want)
