@@ -23,6 +23,9 @@ type embeddedNode struct {
 	ack   rescind.Ack
 	count func() int // count returns the number of tokens that node refuses.
 
+	// before is the count at the start of the watch. With a database, the list may hold a record of Rescind's own.
+	before int
+
 	mu      sync.Mutex // guards the fields below
 	log     []arrival
 	dropped int // events that the watch lost
@@ -47,6 +50,7 @@ func recordArrivals[E any](
 ) {
 	ctx, stop := context.WithCancel(ctx)
 	events := watch(ctx)
+	n.before = n.held()
 	var recording sync.WaitGroup
 	recording.Go(func() {
 		var woke time.Time
@@ -96,7 +100,7 @@ func (n *embeddedNode) arrivals(ctx context.Context, ids []string) ([]time.Time,
 	err := measure.WaitUntil(ctx, func() bool { // until the log has caught up
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		return len(n.log)+n.dropped >= held
+		return n.before+len(n.log)+n.dropped >= held
 	})
 	if err != nil {
 		return nil, fmt.Errorf("wait for a node's events: %w", err)
