@@ -3,9 +3,9 @@
 #
 #   bench/figures.sh build              compiles the programs, and forgets which runs have been saved
 #   bench/figures.sh measure [NAME...]  takes the named runs, or all, that have not been saved since the build
-#   bench/figures.sh pages              rewrites the README, the performance pages and their plot
+#   bench/figures.sh pages              rewrites the README, the performance pages and their plots
 #
-# "measure" takes about 50 minutes on two cores, and the machine must do nothing else meanwhile. It saves each run
+# "measure" takes about an hour on two cores, and the machine must do nothing else meanwhile. It saves each run
 # as soon as that has finished, so an interruption costs only one. It needs Linux, root, redis-server, PostgreSQL,
 # MariaDB, iproute2, iptables, nftables, and a Git clone. For the run contention-mysql, set SQLTEST_MYSQL to the
 # directory of MySQL 8.4's programs.
@@ -17,10 +17,19 @@ saved=$root/docs/figures
 # Each line names a file in docs/figures, and the command that makes it. The most important runs come first, beginning
 # with the README's. A p99 needs 2,000 logouts.
 no_failures="--lossy 0 --kill=false --records 0"
+five="--replicas 5 --rate 50 --next 50 $no_failures"
+beside_redis="$five --systems gossip,redis,database --database next --rounds 5 --duration 1s --idle 1s"
+other_stores="$five --systems nats,mariadb,database --database logout --rounds 1 --duration 3s --idle 1s"
 runs="\
 sample-window.txt       propagation --quick
 replicas-next.json      replicas --systems gossip,nats,both,ack1,redis,database --database next --next 200 --idle 2s \
                           --rounds 0 $no_failures
+network-0.json          replicas --round-trip 0 $beside_redis
+network-2.json          replicas --round-trip 2ms $beside_redis
+network-20.json         replicas --round-trip 20ms $beside_redis
+network-0-stores.json   replicas --round-trip 0 $other_stores
+network-2-stores.json   replicas --round-trip 2ms $other_stores
+network-20-stores.json  replicas --round-trip 20ms $other_stores
 compare.json            compare --rounds 5 --slice 150ms
 contention.json         contention
 replicas-20.json        replicas --replicas 20 --systems gossip,nats,both,redis --rate 100 --rounds 5 --idle 1s \

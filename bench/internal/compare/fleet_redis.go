@@ -3,7 +3,6 @@ package compare
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -57,9 +56,7 @@ func redisSystem(r *report.Result) fleetSystem {
 }
 
 func noteRedisVersion(ctx context.Context, r *report.Result, client *redis.Client) {
-	if !slices.ContainsFunc(r.Modules, func(m report.Module) bool { return m.Name == "redis-server" }) {
-		r.Uses("redis-server", client.InfoMap(ctx, "server").Item("Server", "redis_version"))
-	}
+	r.Uses("redis-server", client.InfoMap(ctx, "server").Item("Server", "redis_version"))
 }
 
 // redisSubscriber is an API node that learns of logouts from a Redis channel.

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -110,10 +109,10 @@ func (c *comparison) startPostgres(ctx context.Context) error {
 
 // notePostgresVersion records the server's version, once in a run.
 func notePostgresVersion(ctx context.Context, r *report.Result, pool *pgxpool.Pool) error {
-	module := report.Module{Name: "PostgreSQL"}
-	err := pool.QueryRow(ctx, "SHOW server_version").Scan(&module.Version)
-	if err == nil && !slices.Contains(r.Modules, module) {
-		r.Uses(module.Name, module.Version)
+	var version string
+	err := pool.QueryRow(ctx, "SHOW server_version").Scan(&version)
+	if err == nil {
+		r.Uses("PostgreSQL", version)
 	}
 	return err
 }

@@ -25,13 +25,15 @@ const (
 
 const (
 	quickReplicaSystems = "gossip,nats,both,ack1,floor,redis,redis_replicated"
-	allReplicaSystems   = quickReplicaSystems + "," + databaseKey
+	usualReplicaSystems = quickReplicaSystems + "," + databaseKey
+	allReplicaSystems   = usualReplicaSystems + "," + mariaDBKey
 )
 
 // replicasBench is one run of bench replicas.
 type replicasBench struct {
 	r        *report.Result
 	systems  []replicaSystem
+	network  fixture.Network
 	sizes    report.Numbers
 	rate     int
 	rounds   int
@@ -68,6 +70,11 @@ func Replicas(ctx context.Context, args []string, r *report.Result) error {
 	if err != nil {
 		return err
 	}
+	if err := b.network.Measure(r); err != nil {
+		return err
+	}
+	b.leaveOutUndelayed()
+
 	var steps report.Steps
 	if len(b.systems) > 0 {
 		b.addTrials(ctx, &steps, args)
@@ -85,11 +92,31 @@ func Replicas(ctx context.Context, args []string, r *report.Result) error {
 	return nil
 }
 
+// leaveOutUndelayed removes the trials that a simulated network would falsify, or cannot reach.
+func (b *replicasBench) leaveOutUndelayed() {
+	if b.network.RoundTrip == 0 {
+		return
+	}
+	const note = "Left out, because --round-trip cannot delay it: "
+	if b.lossy > 0 && len(b.lossySystems()) > 0 {
+		b.r.Doubt(note + "packet loss")
+	}
+	b.lossy = 0
+
+	// Most of these count the traffic on loopback, which a delayed packet crosses twice.
+	for _, trial := range []string{"fleet", "kill", largeTrial, "refresh"} {
+		if slices.Contains(b.databaseTrials, trial) {
+			b.r.Doubt(note + "--database " + trial)
+			b.databaseTrials = slices.DeleteFunc(b.databaseTrials, func(other string) bool { return other == trial })
+		}
+	}
+}
+
 // addTrials adds the trials of the systems without a database to steps, and then their tables.
 func (b *replicasBench) addTrials(ctx context.Context, steps *report.Steps, args []string) {
 	add := func(s replicaSystem, n int, what string, trial func(context.Context, replicaSystem, *deployment) error) {
 		steps.Add(fmt.Sprintf("%s, %d replicas: %s", s.name, n, what), func() error {
-			return fixture.With("", func(f *fixture.Fixture) error {
+			return b.network.With(func(f *fixture.Fixture) error {
 				d, err := s.deploy(ctx, f, n)
 				if err != nil {
 					return err
@@ -118,7 +145,7 @@ func (b *replicasBench) addTrials(ctx context.Context, steps *report.Steps, args
 		if b.next > 0 {
 			steps.Add(s.name+": the next request", func() error {
 				prefix := "replicas.next." + s.key + "."
-				return fixture.With("", func(f *fixture.Fixture) error { return b.measureNext(ctx, f, prefix, s) })
+				return b.network.With(func(f *fixture.Fixture) error { return b.measureNext(ctx, f, prefix, s) })
 			})
 		}
 	}
@@ -133,7 +160,8 @@ func (b *replicasBench) addTrials(ctx context.Context, steps *report.Steps, args
 func (b *replicasBench) parse(ctx context.Context, args []string) error {
 	fs := flag.NewFlagSet("replicas", flag.ContinueOnError)
 	b.sizes = report.Numbers{5, 20, 50}
-	systems := fs.String("systems", allReplicaSystems, "what to measure, separated by commas")
+	systems := fs.String("systems", usualReplicaSystems, "what to measure, separated by commas; there is also "+mariaDBKey)
+	b.network.Flags(fs, "")
 	fs.Var(&b.sizes, "replicas", "`numbers` of replicas, separated by commas")
 	fs.IntVar(&b.rate, "rate", 200, "logouts a second, over all replicas")
 	fs.IntVar(&b.rounds, "rounds", 3, "rounds; the tables show the median of each figure; 0 leaves them out")
@@ -177,7 +205,7 @@ func (b *replicasBench) parse(ctx context.Context, args []string) error {
 	case b.refreshes < 1 || b.refreshes%refreshSessions != 0:
 		return fmt.Errorf("use a positive multiple of %d for --refreshes", refreshSessions)
 	}
-	if err := b.large.validate(); err != nil {
+	if err := errors.Join(b.large.validate(), b.network.Validate()); err != nil {
 		return err
 	}
 	keys := strings.Split(*systems, ",")

@@ -1,21 +1,25 @@
 package compare
 
-// This file has the trials of bench replicas in which replicas use PostgreSQL.
+// This file has the trials of bench replicas in which replicas use a database.
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/internal/testing/proc"
+	"rescind/internal/testing/sqltest"
 )
 
 const (
 	databaseKey         = "database" // This value of --systems selects the trials.
+	mariaDBKey          = "mariadb"  // This one is a system like those in memory, and has none of these trials.
 	usualDatabaseTrials = "next,logout,burst,idle,start,refresh"
 	fleetTrials         = "fleet,kill,rows,deploy,deploy_memory," + largeTrial
 	allDatabaseTrials   = usualDatabaseTrials + "," + fleetTrials
@@ -41,10 +45,46 @@ func (b *replicasBench) onPostgres(list string, gossip bool) startSystem {
 	return func(ctx context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
 		db, err := newDatabase(ctx, f, b.r)
 		return &deployment{f: f, database: db, nextArgs: func() ([]string, error) {
-			environ, err := replicaVariables(db.environ, gossip)
-			return append([]string{list}, environ...), err
+			return databaseArgs(f, list, db.environ, db.server.Addr, gossip)
 		}}, err
 	}
+}
+
+// onMariaDB returns the start of replicas of Rescind that gossip, and share a new database.
+func onMariaDB(r *report.Result) startSystem {
+	return func(_ context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
+		server, err := sqltest.Start(sqltest.MariaDB)
+		if err != nil {
+			return nil, err
+		}
+		f.Defer(server.Stop)
+		db, err := server.NewDatabase()
+		if err != nil {
+			return nil, err
+		}
+		version, err := db.Admin(dialects[server.Kind].version)
+		r.Uses(mariaDBOrMySQL(), version)
+
+		shared := sharedVariables(db.DSN())
+		d := &deployment{f: f, servers: []*fixture.Service{{Process: server.Process()}}}
+		d.nextArgs = func() ([]string, error) { return databaseArgs(f, rescindList, shared, server.Addr, true) }
+		return d, err
+	}
+}
+
+// databaseArgs returns the arguments of one more replica, in which the server's distant address replaces its own.
+func databaseArgs(f *fixture.Fixture, list string, shared []string, server string, gossip bool) ([]string, error) {
+	environ, err1 := replicaVariables(shared, gossip)
+	distant, err2 := f.Distant(server)
+	if err := errors.Join(err1, err2); err != nil {
+		return nil, err
+	}
+	for i, variable := range environ {
+		if strings.HasPrefix(variable, databaseVariable+"=") {
+			environ[i] = strings.Replace(variable, server, distant, 1)
+		}
+	}
+	return advertised(f, append([]string{list}, environ...))
 }
 
 // addDatabaseTrials adds the trials of --database to steps. Each trial ends with a step that adds its table, so that
@@ -72,7 +112,7 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 				grid.Row(name, key)
 			}
 			steps.Add(trial+": "+name, func() error {
-				return fixture.With("", func(f *fixture.Fixture) error { return run(f, databasePrefix+trial+"."+key+".") })
+				return b.network.With(func(f *fixture.Fixture) error { return run(f, databasePrefix+trial+"."+key+".") })
 			})
 		}
 		addLogouts := func(replicas, rate int, d time.Duration, systems ...replicaSystem) {
@@ -151,7 +191,7 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 				return b.measureRefreshes(ctx, f)
 			})
 		}
-		steps.Add(trial+": the table", func() error { b.r.Grid(grid); return nil })
+		steps.Add(trial+": the table", func() error { b.showGrid(grid); return nil })
 	}
 }
 

@@ -33,7 +33,8 @@ func startFloor(_ context.Context, f *fixture.Fixture, replicas int) (*deploymen
 	addrs, err := freeAddrs(replicas)
 	return &deployment{f: f, nextArgs: func() ([]string, error) {
 		addrs = slices.Concat(addrs[1:], addrs[:1])
-		return append([]string{floorList}, addrs...), nil
+		peers, err := distantAddrs(f, addrs[1:])
+		return append([]string{floorList, addrs[0]}, peers...), err
 	}}, err
 }
 

@@ -185,7 +185,8 @@ func (c *appClient) keepBusy(ctx context.Context) (stop func() error) {
 // logout enters at the first replica, so that the busy replica is always among those that are asked.
 func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string, n int) error {
 	var passed atomic.Int64
-	answers, clients := make([]float64, n), max(1, c.clients)
+	answers, requests := make([]float64, n), make([]float64, n)
+	clients := max(1, c.clients)
 	err := measure.Parallel(ctx, clients, n, func(i int) error {
 		if i < clients { // The logouts then fall at all times between two reads of a database.
 			measure.Sleep(ctx, time.Duration(i)*sqllog.FreshFor/time.Duration(clients))
@@ -198,6 +199,12 @@ func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string
 			return err
 		}
 		at := 1 + i%(len(c.addrs)-1)
+		began := time.Now()
+		if err := c.mustPass(ctx, c.addrs[at:at+1], "/hello", raw); err != nil {
+			return err
+		}
+		requests[i] = measure.Millis(time.Since(began))
+
 		others, began := slices.Concat(c.addrs[:at], c.addrs[at+1:]), time.Now()
 		if err := c.mustPass(ctx, c.addrs[at:at+1], c.logoutPath, raw); err != nil {
 			return err
@@ -211,6 +218,7 @@ func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string
 		return err
 	}
 	r.Sample(prefix+"acknowledged_ms", report.Median(answers))
+	r.Sample(prefix+"request_ms", report.Median(requests))
 
 	// The share pools all rounds, because a median would hide the requests that passed in only one or two of them.
 	r.Figures[prefix+"requests"] += float64(n * (len(c.addrs) - 1))

@@ -3,6 +3,7 @@ package compare
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"rescind/bench/internal/report"
 )
@@ -54,10 +55,28 @@ func (b *replicasBench) show() {
 		}))
 	}
 	b.r.Heading("Setup")
-	b.r.Note("Each replica is a process. All processes share this machine's processors, and no network lies between them.")
+	b.r.Note("Each replica is a process. All share this machine's processors, and no real network lies between them.")
 	for _, s := range b.systems {
 		b.r.Notef("%s: %s.", s.name, s.setup)
 	}
+}
+
+var medianColumns = []string{
+	"p50_ms", "acknowledged_ms", "idle.acknowledged_ms", "busy.acknowledged_ms", "idle.request_ms",
+}
+
+// showGrid shows a grid, and then its medians in round trips.
+func (b *replicasBench) showGrid(g report.Grid) {
+	b.r.Grid(g)
+
+	var medians []report.Label
+	for _, column := range g.Columns {
+		if slices.Contains(medianColumns, column[1]) {
+			medians = append(medians, report.Label{strings.Replace(column[0], " ms", "", 1), column[1]})
+		}
+	}
+	g.Columns = medians
+	b.r.InRoundTrips(g)
 }
 
 func (b *replicasBench) bySystem(g report.Grid) report.Grid {
@@ -73,7 +92,7 @@ func (b *replicasBench) showNext() {
 	for _, s := range b.appSystems() {
 		grid.Row(s.name, s.key)
 	}
-	b.r.Grid(grid)
+	b.showGrid(grid)
 }
 
 func (b *replicasBench) nextGrid(prefix string) report.Grid {
@@ -82,6 +101,7 @@ func (b *replicasBench) nextGrid(prefix string) report.Grid {
 		Columns: []report.Label{
 			{"idle, %", "idle.passed_percent"}, {"one replica busy, %", "busy.passed_percent"},
 			{"logout p50 ms, idle", "idle.acknowledged_ms"}, {"and busy", "busy.acknowledged_ms"},
+			{"request p50 ms, idle", "idle.request_ms"},
 		},
 		Caption: fmt.Sprintf("%d replicas serve the README's application over HTTP. Each of %d users visits them all, "+
 			"logs out at one, and at once asks the others. A busy replica also serves %d clients with %v of work for "+
@@ -116,7 +136,7 @@ func (b *replicasBench) showRounds() {
 			plot.Add(s.name, float64(n), b.r.Figures[prefix+"p50_ms"]).Dashed = !s.isRescind()
 		}
 	}
-	b.r.Grid(delays)
+	b.showGrid(delays)
 	b.r.Lines(plot)
 	b.r.Grid(idle)
 }

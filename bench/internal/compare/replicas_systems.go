@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"os/exec"
 	"strings"
@@ -14,7 +15,7 @@ import (
 	"rescind/internal/testing/proc"
 )
 
-// replicaSystem is one way to spread logouts among replicas without disks.
+// replicaSystem is one way to spread logouts among replicas that have no disks of their own.
 type replicaSystem struct {
 	key, name string // These name the system in figures and flags, and in tables.
 	setup     string // how the system is configured
@@ -82,7 +83,8 @@ func (d *deployment) addNATS(ctx context.Context) (variable string, _ error) {
 		return "", err
 	}
 	d.servers = append(d.servers, server)
-	return "RESCIND_NATS_URL=nats://" + server.Addr, nil
+	addr, err := d.f.Distant(server.Addr)
+	return "RESCIND_NATS_URL=nats://" + addr, err
 }
 
 // recommended is the key of the transports that the README shows.
@@ -99,6 +101,10 @@ func replicaSystems(r *report.Result) []replicaSystem {
 		{
 			key: "ack1", name: "Rescind, gossip, ack=1", logoutQuery: "?ack=1", start: inMemory(ackOneList, true, false),
 			setup: "as with gossip, but a logout is acknowledged when one other replica holds it",
+		},
+		{
+			key: mariaDBKey, name: "Rescind, " + mariaDBOrMySQL(), start: onMariaDB(r),
+			setup: "the replicas gossip, and keep their list in one server that syncs its writes",
 		},
 		{
 			key: "floor", name: "bare UDP", isFloor: true, start: startFloor,
@@ -122,7 +128,7 @@ func replicaSystems(r *report.Result) []replicaSystem {
 const gossipSeeds = 3
 
 func inMemory(list string, gossip, nats bool) startSystem {
-	return func(ctx context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
+	return func(ctx context.Context, f *fixture.Fixture, replicas int) (*deployment, error) {
 		d, key := &deployment{f: f}, make([]byte, 32)
 		rand.Read(key)
 		shared := []string{list, "RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key)}
@@ -133,7 +139,9 @@ func inMemory(list string, gossip, nats bool) startSystem {
 			}
 			shared = append(shared, variable)
 		}
-		seeds, err := freeAddrs(gossipSeeds)
+		// The replicas would wait for a seed that never starts, because its distant address accepts connections.
+		binds, err1 := freeAddrs(min(gossipSeeds, replicas))
+		seeds, err2 := distantAddrs(f, binds)
 		started := 0
 		d.nextArgs = func() (args []string, err error) {
 			started++
@@ -142,15 +150,35 @@ func inMemory(list string, gossip, nats bool) startSystem {
 				return args, nil
 			}
 			var bind string
-			if started <= len(seeds) {
-				bind = seeds[started-1]
-			} else {
-				bind, err = proc.FreeAddr()
+			if started <= len(binds) {
+				bind = binds[started-1]
+			} else if bind, err = proc.FreeAddr(); err != nil {
+				return nil, err
 			}
-			return append(args, "RESCIND_GOSSIP_BIND="+bind, "RESCIND_GOSSIP_JOIN="+strings.Join(seeds, ",")), err
+			return advertised(f, append(args, "RESCIND_GOSSIP_BIND="+bind, "RESCIND_GOSSIP_JOIN="+strings.Join(seeds, ",")))
 		}
-		return d, err
+		return d, errors.Join(err1, err2)
 	}
+}
+
+func distantAddrs(f *fixture.Fixture, listening []string) (addrs []string, err error) {
+	addrs = make([]string, len(listening))
+	for i := range addrs {
+		if addrs[i], err = f.Distant(listening[i]); err != nil {
+			return nil, err
+		}
+	}
+	return addrs, nil
+}
+
+// advertised makes a replica that gossips known by its distant address, both to its peers and in a database.
+func advertised(f *fixture.Fixture, args []string) ([]string, error) {
+	bind := lookUpVariable(args, "RESCIND_GOSSIP_BIND")
+	if bind == "" {
+		return args, nil
+	}
+	addr, err := f.Distant(bind)
+	return append(args, "RESCIND_GOSSIP_ADVERTISE="+addr), err
 }
 
 // volatileRedisConfig keeps Redis from writing to disk, and lets a replica of it start to copy at once.
@@ -164,12 +192,16 @@ func onRedis(r *report.Result, list string) startSystem {
 		}
 		client := newRedisClient(f, primary.Addr)
 		noteRedisVersion(ctx, r, client)
+		addr, err := f.Distant(primary.Addr)
+		if err != nil {
+			return nil, err
+		}
 		d := &deployment{f: f, servers: []*fixture.Service{primary}}
-		d.nextArgs = func() ([]string, error) { return []string{list, primary.Addr}, nil }
+		d.nextArgs = func() ([]string, error) { return []string{list, addr}, nil }
 		if list != replicatedList {
 			return d, nil
 		}
-		host, port, _ := strings.Cut(primary.Addr, ":")
+		host, port, _ := strings.Cut(addr, ":")
 		second, err := newRedisWith(ctx, f, append([]string{"--replicaof", host, port}, volatileRedisConfig...))
 		if err != nil {
 			return nil, err

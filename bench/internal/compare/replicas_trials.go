@@ -110,8 +110,26 @@ func (b *replicasBench) recordDelays(
 	b.r.Sample(prefix+"p50_ms", report.Quantile(delays.lastNode, 0.5))
 	b.r.Rounds(prefix+"p99_ms", []float64{report.Quantile(b.delays[prefix], 0.99)})
 	b.r.Sample(prefix+"acknowledged_ms", report.Quantile(delays.acknowledged, 0.5))
+	b.r.Sample(prefix+"soonest_ms", soonestArrival(calls, arrivals))
 	b.countLosses(s, prefix, calls, arrivals)
 	return nil
+}
+
+// soonestArrival returns the shortest time in ms that any logout took to a second replica. The first may be its origin.
+// If the traffic to a single replica bypasses a simulated network, only this figure shows it.
+func soonestArrival(calls []logoutCall, arrivals [][]time.Time) float64 {
+	soonest := delayTimeout
+	for i, call := range calls {
+		delays := []time.Duration{delayTimeout, delayTimeout}
+		for _, times := range arrivals {
+			if !times[i].IsZero() {
+				delays = append(delays, times[i].Sub(call.due))
+			}
+		}
+		slices.Sort(delays)
+		soonest = min(soonest, delays[1])
+	}
+	return measure.Millis(soonest)
 }
 
 // logOut makes logouts on schedule during d.

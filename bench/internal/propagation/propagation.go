@@ -101,6 +101,7 @@ func (c *command) flags() *flag.FlagSet {
 	c.api.RefreshFlags(fs)
 	c.access.Flags(fs)
 	c.Flags(fs)
+	c.network.Flags(fs, "with --quick: ")
 	for name, usage := range map[string]string{
 		"rate":     fmt.Sprintf("logouts a second: %d with --api, %d with --quick, or else", gentleRate, quickRate),
 		"rounds":   "rounds; --api pools them, and otherwise a figure is their median",
@@ -147,12 +148,16 @@ func (c *command) parse(args []string) (err error) {
 	if err != nil {
 		return err
 	}
+	if c.r.IsGiven(fixture.RoundTripFlag) && !c.isShort() {
+		return errors.New("--round-trip delays only the API replicas that --quick starts; " +
+			"use it with --quick, and without --api, URLs in --nodes, --rivals, --scopes and --id-bytes")
+	}
 	c.api.CAFile = c.access.CAFile
 	c.api.Insecure = c.access.Insecure
 	c.applyDefaults()
 
 	c.Scopes, err = ParseScopeMix(c.scopeList)
-	if err := cmp.Or(err, c.Validate()); err != nil {
+	if err := cmp.Or(err, c.Validate(), c.network.Validate()); err != nil {
 		return err
 	}
 	idBytesValid := c.IDBytes >= 0 && c.IDBytes <= 500

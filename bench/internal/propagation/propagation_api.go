@@ -20,7 +20,8 @@ const gentleRate = 2
 // which keeps the load low and the pause between two checks short.
 func (p *localBench) schedule(d time.Duration) apiwindow.Schedule {
 	areOwn := !p.r.IsGiven("api")
-	return apiwindow.Schedule{Rate: p.Rate, Duration: d, Overlap: p.r.IsGiven("rate"), OneWorkerEach: areOwn}
+	overlap := p.r.IsGiven("rate") || p.network.RoundTrip > 0 // Across a network, a trial may outlast its turn.
+	return apiwindow.Schedule{Rate: p.Rate, Duration: d, Overlap: overlap, OneWorkerEach: areOwn}
 }
 
 // measureAPI measures the window of an API that the user runs. It pools the rounds, which have few logouts each.

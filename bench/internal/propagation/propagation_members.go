@@ -25,6 +25,7 @@ const (
 // localBench is one run of bench propagation, unless that measures a running cluster.
 type localBench struct {
 	Workload
+	network      fixture.Network // Only the API replicas of --quick have one.
 	nodes        int
 	transports   []string
 	alternatives bool

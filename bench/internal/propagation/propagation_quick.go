@@ -35,7 +35,10 @@ type deployment struct {
 // transport fails, it still reports the others.
 func (p *localBench) measureReplicas(ctx context.Context) error {
 	p.r.Title = fmt.Sprintf("The window among %d API replicas", p.nodes)
-	return fixture.With("", func(f *fixture.Fixture) error {
+	if err := p.network.Measure(p.r); err != nil {
+		return err
+	}
+	return p.network.With(func(f *fixture.Fixture) error {
 		all := make([]*deployment, len(p.transports))
 		var steps report.Steps
 		// The clusters start in parallel, because each first looks for existing replicas for some seconds.
@@ -136,6 +139,12 @@ func (p *localBench) showReplicas(all []*deployment) error {
 	}
 
 	p.r.Table(p.replicasTable(measured))
+	medians := report.Grid{Prefix: "*"}
+	medians.Columns = []report.Label{{"median", "p50_ms"}, {"logout's answer", "logout_p50_ms"}}
+	for _, d := range measured {
+		medians.Row(d.Name, d.Prefix)
+	}
+	p.r.InRoundTrips(medians)
 	for _, d := range measured {
 		p.r.Lines(d.thief.Plot("The window of each logout, at each replica, with "+d.Name, d.trials))
 		d.thief.ShowDoubts(p.r)

@@ -46,5 +46,5 @@ var directions = []struct {
 	better Better
 }{
 	{"rps per_second per_core rate adds_per_second scaling2", Higher},
-	{"cpu wakeups ns us ms s seconds bytes mb negatives bytes_per_entry per_million " + mustBeZero, Lower},
+	{"cpu wakeups ns us ms s seconds bytes mb negatives bytes_per_entry per_million round_trips " + mustBeZero, Lower},
 }

@@ -21,6 +21,10 @@ type Grid struct {
 // Row appends a row.
 func (g *Grid) Row(name, key string) { g.Rows = append(g.Rows, Label{name, key}) }
 
+func (g Grid) figure(row, column Label) string {
+	return strings.ReplaceAll(g.Prefix+column[1], "*", row[1])
+}
+
 // Grid adds a table of figures. A row that lacks its first figure is left out; other missing figures are dashes.
 // The first column also shows the quartiles of its rounds.
 func (r *Result) Grid(g Grid) {
@@ -29,15 +33,14 @@ func (r *Result) Grid(g Grid) {
 		t.Columns = append(t.Columns, column[0])
 	}
 	for _, row := range g.Rows {
-		figure := func(column Label) string { return strings.ReplaceAll(g.Prefix+column[1], "*", row[1]) }
 		cells := []string{row[0]}
 		for _, column := range g.Columns {
-			cells = append(cells, r.Number(figure(column)))
+			cells = append(cells, r.Number(g.figure(row, column)))
 		}
 		if cells[1] == missing {
 			continue
 		}
-		if s := r.Summary(figure(g.Columns[0])); s.High > s.Low {
+		if s := r.Summary(g.figure(row, g.Columns[0])); s.High > s.Low {
 			cells[1] += fmt.Sprintf(" (%s to %s)", Number(s.Low), Number(s.High))
 		}
 		t.Rows = append(t.Rows, cells)

@@ -12,6 +12,8 @@ import (
 // Publish saves a finished run for the manual. A path that ends in .json gets the figures, their rounds, and how the
 // run was made. A path that ends in .txt gets the command and what it printed.
 //
+// The manual finds a figure by its name alone. So with --round-trip 2ms, each saved name begins with "rtt2.".
+//
 // Publish leaves the file as it is, and returns an error, unless the run proves that its machine was quiet.
 func Publish(r *Result, path string) error {
 	if r.OthersPercent == nil {
@@ -41,6 +43,12 @@ func (r *Result) writeFigures(w io.Writer) error {
 	kept.Highlights = nil
 	kept.Blocks = nil
 	kept.Parts = nil
+	if ms, isGiven := r.Figures[AskedRoundTrip]; isGiven {
+		prefix := fmt.Sprintf("rtt%g.", ms)
+		kept.Figures = withPrefix(prefix, r.Figures)
+		kept.Samples = withPrefix(prefix, r.Samples)
+		kept.Better = withPrefix(prefix, r.Better)
+	}
 
 	indented, err := json.MarshalIndent(kept, "", " ")
 	if err != nil {
@@ -48,6 +56,14 @@ func (r *Result) writeFigures(w io.Writer) error {
 	}
 	_, err = fmt.Fprintf(w, "%s\n", deepBreak.ReplaceAll(indented, []byte("$1")))
 	return err
+}
+
+func withPrefix[V any](prefix string, byName map[string]V) map[string]V {
+	renamed := map[string]V{}
+	for name, value := range byName {
+		renamed[prefix+name] = value
+	}
+	return renamed
 }
 
 func (r *Result) writeTranscript(w io.Writer) error {

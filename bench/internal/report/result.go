@@ -187,9 +187,11 @@ func (r *Result) Include(part *Result) {
 	}
 }
 
-// Uses records the version of something that was measured or took part.
+// Uses records the version of something that was measured or took part, unless it is recorded already.
 func (r *Result) Uses(name, version string) {
-	r.Modules = append(r.Modules, Module{name, version})
+	if module := (Module{Name: name, Version: version}); !slices.Contains(r.Modules, module) {
+		r.Modules = append(r.Modules, module)
+	}
 }
 
 // Doubt records a reason why the figures may be unreliable.

@@ -1,0 +1,39 @@
+package compare
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"rescind/bench/internal/fixture"
+)
+
+// A slow disk hides from any time whether a replica reaches its database directly.
+func TestAReplicaKnowsItsDatabaseOnlyByTheDistantAddress(t *testing.T) {
+	const server = "127.0.0.1:1" // The test makes no connection.
+	mariaDBDSN := func(addr string) string { return "app:password@tcp(" + addr + ")/test" }
+
+	err := fixture.Network{RoundTrip: time.Millisecond}.With(func(f *fixture.Fixture) error {
+		distant, err := f.Distant(server)
+		if err != nil {
+			return err
+		}
+		for _, dsn := range []func(string) string{postgresURL, mariaDBDSN} {
+			shared := sharedVariables(dsn(server))
+			args, err := databaseArgs(f, rescindList, shared, server, true)
+			if err != nil {
+				return err
+			}
+			if got := lookUpVariable(args, databaseVariable); got != dsn(distant) || distant == server {
+				t.Errorf("the replica gets %s, want the distant address %s", got, distant)
+			}
+			if !slices.Contains(shared, databaseVariable+"="+dsn(server)) {
+				t.Error("the bench has lost its own, direct way to the database")
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
