@@ -80,7 +80,7 @@ func watch(t *testing.T, d *sqltest.Database) *watched {
 	return &watched{Database: d, t: t, failures: new(logbook), secrets: map[string][]byte{"the signing secret": secret}}
 }
 
-// start starts a replica whose driver writes the values into each statement, so that the server can log them too.
+// start starts a replica whose statements have their values in their text, so that the server can log them too.
 func (w *watched) start(p program) app {
 	t := w.t
 	t.Helper()
@@ -88,7 +88,7 @@ func (w *watched) start(p program) app {
 	if w.Server.Kind == sqltest.Postgres {
 		connector = stdlib.GetConnector(*must(pgx.ParseConfig(w.URL() + "&default_query_exec_mode=simple_protocol"))(t))
 	} else {
-		connector = must(mysql.MySQLDriver{}.OpenConnector(w.DSN() + "?interpolateParams=true"))(t)
+		connector = must(mysql.MySQLDriver{}.OpenConnector(w.DSN()))(t)
 	}
 	db := closing(t, sql.OpenDB(failureLogger{Connector: connector, log: w.failures}))
 	return must(p.tryStart(t, db))(t)
@@ -98,6 +98,7 @@ func (w *watched) start(p program) app {
 func (w *watched) noteKeys(text string) {
 	for _, key := range keys.RingOf(must(keys.FromFile([]byte(text)))(w.t)).Secrets {
 		w.secrets[fmt.Sprint("cluster key ", len(w.secrets))] = key
+		w.secrets[fmt.Sprint("the text of cluster key ", len(w.secrets))] = base64.StdEncoding.AppendEncode(nil, key)
 	}
 }
 
@@ -115,8 +116,8 @@ func (w *watched) useSessions(a sessionApp) {
 	}
 }
 
-// anyKey matches a value that has the form of a stored key.
-var anyKey = regexp.MustCompile(`[A-Za-z\d+/]{43}=`)
+// anyKey matches a value that has the form of a stored key. For MySQL, the pool writes that text in hexadecimal.
+var anyKey = regexp.MustCompile(`[A-Za-z\d+/]{43}=|X'[\da-f]{86}3d'`)
 
 // wantNoSecret searches the failed statements and the server's log.
 func (w *watched) wantNoSecret() {
