@@ -287,8 +287,6 @@ func (c Config) withDefaults() (Config, error) {
 // API serves the HTTP endpoints of one node. It is safe for concurrent use. It starts no goroutine and needs no
 // closing. The caller runs [API.Run].
 type API struct {
-	typeName
-
 	// cfg is the Config that New received. Reconfigure does not update cfg, so read the fields that Reconfigure can
 	// change from settings instead.
 	cfg Config
