@@ -200,7 +200,7 @@ func TestUnusualURLsWaitOutAnOutage(t *testing.T) {
 		{"mysql", "app@server:P@/PASSWORD@tcp(ADDR)/app", refused},
 
 		// These URLs are wrong, but look like ones with an @ in the database's name or in a parameter.
-		{"postgres", "postgres://app:P@PASSWORD?PASSWORD=1@ADDR/app", hidden},
+		{"pgx postgres", "postgres://app:P@PASSWORD?PASSWORD=1@ADDR/app", hidden},
 		{"pgx postgres", "postgres://app:P@PASSWORD/PASSWORD@db", hidden},
 	} {
 		for name := range strings.FieldsSeq(c.drivers) {
@@ -208,6 +208,11 @@ func TestUnusualURLsWaitOutAnOutage(t *testing.T) {
 				wantWaiting(t, closing(t, must(sql.Open(name, fill(c.dsn)))(t)), c.want)
 			})
 		}
+	}
+
+	// The error of pgx does not show this mistake, so the URL must be found behind each kind of pool.
+	for _, open := range []func(*testing.T, string) (*sql.DB, error){byPgxpool, byPgxSettings} {
+		wantWaiting(t, closing(t, must(open(t, fill("postgres://app:P@PASSWORD?a=1@ADDR/app")))(t)), hidden)
 	}
 }
 

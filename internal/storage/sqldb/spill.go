@@ -36,11 +36,12 @@ var (
 	strayAddress = regexp.MustCompile(`^[^?]*(\?[^=]*)?@[^@?=]*[:/]`)
 )
 
-// spillOf judges the URL of db. It returns noSpill if that URL is unknown.
+// spillOf judges the URL of db. It returns noSpill for an unknown driver, because a missing field does not read as a
+// URL.
 func spillOf(db *sql.DB) spill {
 	connector := reflect.ValueOf(db).Elem().FieldByName("connector")
 	if plain := findStruct[driver.Connector](connector, "database/sql", maxWrappers); plain.IsValid() {
-		return spillIn(textOf(fieldOf(plain, "dsn")), loginOfNetURL) // sql.Open keeps the URL here for lib/pq.
+		return spillIn(fieldOf(plain, "dsn").String(), loginOfNetURL) // sql.Open keeps the URL here for lib/pq.
 	}
 
 	pgx := findStruct[driver.Connector](connector, "github.com/jackc/pgx/v5/stdlib", maxWrappers)
@@ -48,17 +49,9 @@ func spillOf(db *sql.DB) spill {
 		pgx = pool
 	}
 	if settings := fieldOf(pgx, "ConnConfig"); settings.IsValid() {
-		return spillIn(textOf(fieldOf(settings, "connString")), loginOfPgx)
+		return spillIn(fieldOf(settings, "connString").String(), loginOfPgx)
 	}
-	return spillIn(textOf(fieldOf(pgx, "name")), loginOfPgx)
-}
-
-// textOf returns v if it is a string, and otherwise "".
-func textOf(v reflect.Value) string {
-	if v.Kind() != reflect.String {
-		return ""
-	}
-	return v.String()
+	return spillIn(fieldOf(pgx, "name").String(), loginOfPgx)
 }
 
 // spillIn judges a URL whose driver reads the login as the given pattern does.
