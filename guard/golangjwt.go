@@ -20,6 +20,9 @@ import (
 // with that library, claims may be filled although the token is refused. Each error also matches an error of package
 // token, so token.WriteError can answer it.
 //
+// A call costs Check plus that library's parsing, so with Config.Secret it is slower than that library alone. Protect
+// with token.ClaimsFrom is faster.
+//
 // ParseWithClaims also refuses what Check refuses:
 //
 //   - A token that is logged out or older than the list, lacks exp, outlives Config.Lifetime, has an iat in the future,

@@ -40,8 +40,11 @@ func (g *Guard) Logout(w http.ResponseWriter, r *http.Request) {
 }
 
 // LogoutEverywhere is like Logout, but ends all tokens of the user, as DELETE /v1/sessions does. It refuses an expired
-// token, and a token that has ended cannot end later logins. Like LogoutUser, it delays its answer until a newly minted
-// token would be accepted. A token that predates the list ends only its own session, and gets 401.
+// token. Like LogoutUser, it delays its answer until a newly minted token would be accepted. A token that predates the
+// list ends only its own session, and gets 401.
+//
+// A token that has ended may be a stolen one, so it spares all newer tokens of other sessions, even those that an
+// earlier login has got by refreshing. With Config.Issuer.AuthTime, it spares only later logins.
 func (g *Guard) LogoutEverywhere(w http.ResponseWriter, r *http.Request) {
 	g.serve(w, r, true)
 }
@@ -110,6 +113,8 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 // The claim iat has whole seconds, so a token minted in the second of the logout is refused too. LogoutUser therefore
 // waits until that second is over. Mint the user's next token after it returns. If your tokens' times have
 // milliseconds, set Config.Issuer.IssuedAtPrecision to time.Millisecond, and the wait is only a millisecond.
+//
+// If clocks differ, the wait takes up to 32 seconds. One token that is dated ahead prolongs it for every user.
 //
 // The context never makes that wait fail. A deadline does not shorten it to less than a second, but cancelling ctx ends
 // it at once, unless the cause is a logout, as behind token.EndWithToken. After a shortened wait, a token that is

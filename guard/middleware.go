@@ -49,8 +49,9 @@ func sharePlaces(v *token.Verifier, places []token.Extractor) {
 func (g *Guard) Node() Node { return g.node }
 
 // UntilLogout returns a context that ends with ctx, or when a check of the token would stop passing. Use it for
-// WebSockets and event streams, which are otherwise checked only when they open. context.Cause gives the reason; see
-// token.UntilRevoked. If verified is nil, the context has already ended. The caller must call the CancelFunc.
+// WebSockets and event streams, which are otherwise checked only when they open. context.Cause gives the reason, which
+// may be the token's expiry; see token.UntilRevoked. Take verified from token.FromContext or Check. If it is nil, the
+// context has already ended. The caller must call the CancelFunc.
 func (g *Guard) UntilLogout(ctx context.Context, verified *token.Verified) (context.Context, context.CancelFunc) {
 	if verified == nil {
 		ctx, cancel := context.WithCancelCause(ctx)

@@ -31,7 +31,8 @@ const (
 //
 // A repeat within 10 seconds of the first use passes, at any replica; see also Config.RetryUntilUsed. A later repeat
 // suggests a stolen token, and so does a token that is over half a minute older than the session's newest used one.
-// Both end the session, and fail with an error that matches token.ErrReused and token.ErrRevoked.
+// Both end the session, and fail with an error that matches token.ErrReused and token.ErrRevoked. A token without sid
+// names no session, so its late repeat gets that error, but its successors stay valid.
 //
 // A session takes two records if its tokens are at least 41 seconds old when they are used, and up to twelve at any
 // faster pace. After eight quicker refreshes, Rotate retires such a young token only when the session has gone on for

@@ -104,10 +104,12 @@ func TestCommandGivesUpOnAnUnreachableDatabase(t *testing.T) {
 	for _, scheme := range []string{"postgres", "mysql"} {
 		t.Run(scheme, func(t *testing.T) {
 			t.Parallel()
-			at := func(addr string) operator {
-				return operatorOf(scheme + "://app:" + sqltest.Password + "@" + addr + "/app")
-			}
+			url := func(addr string) string { return scheme + "://app:" + sqltest.Password + "@" + addr + "/app" }
+			at := func(addr string) operator { return operatorOf(url(addr)) }
 			at(must(proc.FreeAddr())(t)).fails(t, "suspend ann", client.ExitUnreachable, "connection refused")
+
+			lookUp := operator{flags: []string{"--database", url(must(proc.FreeAddr())(t))}} // check has no --timeout.
+			lookUp.fails(t, "check --subject ann", client.ExitUnreachable, "connection refused")
 
 			silent := must(net.Listen("tcp", "127.0.0.1:0"))(t)
 			defer silent.Close()

@@ -29,6 +29,17 @@ func protect(g *guard.Guard) gin.HandlerFunc {
 	}
 }
 
+// abort answers in gin-jwt's format. Gin runs the next handler even after an answer, unless the context is aborted.
+func abort(c *gin.Context, err error) {
+	status := token.Status(err)
+	if status == http.StatusServiceUnavailable {
+		c.Header("Retry-After", "1")
+	}
+	c.Header("WWW-Authenticate", token.Challenge(err, "api"))
+	c.Error(err) // for Gin's logger
+	c.AbortWithStatusJSON(status, gin.H{"code": status, "message": http.StatusText(status)})
+}
+
 // protectRefresh checks the very token that auth.RefreshHandler is about to renew.
 func protectRefresh(g *guard.Guard, auth *jwt.GinJWTMiddleware) gin.HandlerFunc {
 	return func(c *gin.Context) {
@@ -41,17 +52,6 @@ func protectRefresh(g *guard.Guard, auth *jwt.GinJWTMiddleware) gin.HandlerFunc 
 			abort(c, err)
 		}
 	}
-}
-
-// abort answers in gin-jwt's format. Gin runs the next handler even after an answer, unless the context is aborted.
-func abort(c *gin.Context, err error) {
-	status := token.Status(err)
-	if status == http.StatusServiceUnavailable {
-		c.Header("Retry-After", "1")
-	}
-	c.Header("WWW-Authenticate", token.Challenge(err, "api"))
-	c.Error(err) // for Gin's logger
-	c.AbortWithStatusJSON(status, gin.H{"code": status, "message": http.StatusText(status)})
 }
 
 // placesOf translates gin-jwt's TokenLookup for guard.Config.TokenFrom. The guard must read every place that

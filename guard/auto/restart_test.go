@@ -29,3 +29,17 @@ func TestTheWarningsCureKeepsADeveloperLoggedIn(t *testing.T) {
 		r.expect(t, access.Raw, token.ErrRevoked)
 	})
 }
+
+// docs/library/database.md gives this reason for keeping the data directory on a volume.
+func TestANewDataDirectoryAcceptsLoggedOutTokens(t *testing.T) {
+	first, second := t.TempDir(), t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, "RESCIND_DATA_DIR="+first)
+		ended, _ := r.logOut(t)
+		r.stop(t)
+
+		time.Sleep(time.Minute)
+		start(t, "RESCIND_DATA_DIR="+second).expect(t, ended, nil)
+		start(t, "RESCIND_DATA_DIR="+first).expect(t, ended, token.ErrRevoked)
+	})
+}

@@ -31,7 +31,7 @@ type Service struct {
 
 	// AwaitNextLogin delays the answer to the logout or reinstatement of a subject until the subject's next token
 	// would pass. That takes up to a second, because most issuers round iat down to a second. If the issuer's
-	// IssuedAtPrecision is a millisecond, it takes that long.
+	// IssuedAtPrecision is a millisecond, it takes that long. If clocks differ, it takes up to maxLoginWait.
 	AwaitNextLogin bool
 
 	// Complete extends a revocation so that it ends everything that it names, and returns the revocations that must be

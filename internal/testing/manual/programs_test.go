@@ -1,33 +1,91 @@
 package manual_test
 
 import (
+	"go/parser"
+	"go/token"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// TestProgramsCompile builds the Go code that new users copy first. Each block must be a complete source file.
-func TestProgramsCompile(t *testing.T) {
-	pages := []string{
-		"README.md", "docs/library/add-logout.md", "docs/library/sessions.md", "docs/library/bans.md",
-		"docs/library/followers.md",
-	}
-	for _, page := range pages {
+// TestGoBlocksCompile covers every block of Go in the README and in the library's manual. A block with a package clause
+// is compiled as it stands.
+//
+// Any other block is a fragment, and must stand line for line in a file that is compiled anyway. The files
+// shown_*_test.go are part of this test's binary. A fragment for a web framework stands in the module examples, because
+// the workspace does not require the frameworks. The CI step vet compiles that module.
+func TestGoBlocksCompile(t *testing.T) {
+	compiled := compiledSources(t)
+	for _, page := range append(files(t, "docs/library", ".md"), "README.md") {
 		t.Run(page, func(t *testing.T) {
-			sources := goBlocks(read(t, page))
-			if len(sources) == 0 {
-				t.Fatal("the page has no Go code")
-			}
-			for _, source := range sources {
-				compile(t, source)
-				if strings.Contains(source, "package main\n") && !strings.Contains(source, "\nfunc main() {") {
-					t.Error("the program has no function main")
+			text := read(t, page)
+			for _, source := range slices.Concat(goBlocks(text), blocksOf(text, "golang")) {
+				switch {
+				case isSourceFile(source):
+					compile(t, source)
+				case !strings.Contains(compiled, withoutSpacing(source)):
+					t.Errorf("no compiled file has this fragment; correct it, or put the same lines into "+
+						"internal/testing/manual/shown_fragments_test.go:\n%s", source)
 				}
 			}
 		})
 	}
+}
+
+// A block of Go would escape TestGoBlocksCompile without its language, or with a fence that codeBlock does not match.
+func TestLibraryBlocksNameTheirLanguage(t *testing.T) {
+	plainLanguage := regexp.MustCompile(`^[a-z0-9]+$`)
+	fence := regexp.MustCompile("```|~~~")
+	for _, page := range files(t, "docs/library", ".md") {
+		text := read(t, page)
+		blocks := codeBlock.FindAllStringSubmatch(text, -1)
+		if len(fence.FindAllString(text, -1)) != 2*len(blocks) {
+			t.Errorf("%s has an unusual fence; open each block with three backticks and only its language", page)
+		}
+		for _, block := range blocks {
+			if !plainLanguage.MatchString(block[1]) {
+				t.Errorf("%s has a block that does not name its language in lower case:\n%s", page, block[0])
+			}
+		}
+	}
+}
+
+// compiledSources returns the text of all files in which a fragment may stand, as withoutSpacing writes it.
+func compiledSources(t *testing.T) string {
+	t.Helper()
+	sources := files(t, "examples", ".go")
+	for _, file := range files(t, "internal/testing/manual", ".go") {
+		if strings.HasPrefix(path.Base(file), "shown_") {
+			sources = append(sources, file)
+		}
+	}
+
+	var all strings.Builder
+	for _, file := range sources {
+		all.WriteString(withoutSpacing(read(t, file)))
+	}
+	return all.String()
+}
+
+// withoutSpacing removes the indentation and the alignment from code. The result begins and ends with a line break, so
+// it matches only whole lines.
+func withoutSpacing(code string) string {
+	var b strings.Builder
+	b.WriteString("\n")
+	for line := range strings.Lines(code) {
+		b.WriteString(strings.Join(strings.Fields(line), " ") + "\n")
+	}
+	return b.String()
+}
+
+func isSourceFile(source string) bool {
+	_, err := parser.ParseFile(token.NewFileSet(), "", source, parser.PackageClauseOnly)
+	return err == nil
 }
 
 // compile reports the errors in a Go source file.
@@ -43,6 +101,9 @@ func compile(t *testing.T, source string) {
 	build := exec.CommandContext(t.Context(), "go", "list", "-export", file)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Errorf("the code does not compile: %v\n%s", err, out)
+	}
+	if strings.Contains(source, "package main\n") && !strings.Contains(source, "\nfunc main() {") {
+		t.Error("the program has no function main")
 	}
 }
 

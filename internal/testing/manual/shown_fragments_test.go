@@ -1,0 +1,94 @@
+//lint:file-ignore SA4006 A fragment leaves its errors to the reader.
+
+package manual_test
+
+import (
+	"context"
+	"database/sql"
+	"log"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"rescind/guard"
+	"rescind/guard/gossipguard"
+	"rescind/guard/guardmetrics"
+	"rescind/guard/sessions"
+	"rescind/token"
+)
+
+// This file has the fragments of docs/library that only need to compile. A function's parameters are the variables that
+// its fragment takes for granted.
+
+// add-logout.md
+func _(ctx context.Context, secret []byte, db *sql.DB) {
+	g, err := gossipguard.Open(ctx, guard.Config{Secret: secret, Lifetime: 24 * time.Hour, DB: db})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer g.Close()
+}
+
+// add-logout.md
+func _(mux *http.ServeMux, g *guard.Guard) {
+	mux.HandleFunc("POST /logout", g.Logout)
+	mux.HandleFunc("POST /logout-everywhere", g.LogoutEverywhere)
+}
+
+// bans.md
+func _(ctx context.Context, g *guard.Guard) (err error) {
+	err = g.Suspend(ctx, "alice")
+	err = g.Reinstate(ctx, "alice")
+	return err
+}
+
+// database.md
+func _(url string) error {
+	own, err := sql.Open("pgx", url) // Pass this pool as DB.
+	own.SetMaxOpenConns(4)           // Package sessions needs at least three.
+	own.SetMaxIdleConns(4)
+	return err
+}
+
+// guard.md
+var _ = guard.Config{
+	Issuer: token.TrustedIssuer{
+		Issuer:     "https://login.example", // the tokens' iss; without one, use any name and set AllowNoIss
+		Algorithms: []string{"RS256"},
+		JWKSFile:   "public.pem", // PEM or a key set; or use PublicKeys, or JWKSURL
+	},
+}
+
+// guard.md
+func _(ctx context.Context, g *guard.Guard, raw, user, sid string, issued, expires time.Time) (err error) {
+	// User and Session are optional.
+	c := guard.Claims{Raw: raw, IssuedAt: issued, ExpiresAt: expires, User: user, Session: sid}
+	err = g.CheckClaims(ctx, c)
+	err = g.LogoutClaims(ctx, c) // ends the session, or else the token
+	err = g.UseOnce(ctx, c)      // nil for the first use, and then token.ErrConsumed
+	return err
+}
+
+// monitoring.md
+func _(registry *prometheus.Registry, mux *http.ServeMux, g *guard.Guard) {
+	registry.MustRegister(guardmetrics.Of(g))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+}
+
+type tenantUsers interface {
+	IsMember(ctx context.Context, user, tenant string) (bool, error)
+}
+
+// sessions.md
+func _(users tenantUsers) sessions.Config {
+	return sessions.Config{Claims: func(ctx context.Context, user string) (map[string]any, error) {
+		tenant, _ := sessions.LoginClaims(ctx)["tenant"].(string)
+		isMember, err := users.IsMember(ctx, user, tenant)
+		if err == nil && !isMember {
+			err = sessions.ErrNoUser
+		}
+		return nil, err
+	}}
+}

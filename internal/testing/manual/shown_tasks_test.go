@@ -1,0 +1,145 @@
+package manual_test
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/guard"
+	"rescind/guard/sessions"
+	"rescind/rescindtest"
+	"rescind/token"
+)
+
+// This file has the code that docs/library shows for whole tasks. The tests in tasks_test.go run it.
+
+func TestHello(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		secret := []byte(rand.Text() + rand.Text())
+		node := rescindtest.NewNode(time.Now)
+		g, err := guard.New(t.Context(), node, guard.Config{Secret: secret, Lifetime: time.Hour})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer g.Close() // Otherwise synctest panics.
+
+		now := time.Now().Unix()
+		claims := jwt.MapClaims{"sub": "ada", "iat": now, "exp": now + 600}
+		raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
+		if err != nil {
+			t.Fatal(err)
+		}
+		expect := func(want int) {
+			t.Helper()
+			w := httptest.NewRecorder()
+			r := httptest.NewRequest("GET", "/hello", nil)
+			r.Header.Set("Authorization", "Bearer "+raw)
+			g.Protect(http.HandlerFunc(hello)).ServeHTTP(w, r)
+			if w.Code != want {
+				t.Errorf("the status is %d, want %d", w.Code, want)
+			}
+		}
+		expect(http.StatusOK)
+
+		node.SetTrouble(rescindtest.Trouble{NotReady: true})
+		expect(http.StatusServiceUnavailable)
+		node.SetTrouble(rescindtest.Trouble{})
+
+		if err := g.LogoutUser(t.Context(), "ada"); err != nil {
+			t.Fatal(err)
+		}
+		expect(http.StatusUnauthorized)
+	})
+}
+
+func hello(w http.ResponseWriter, r *http.Request) {
+	caller, _ := token.FromContext(r.Context())
+	fmt.Fprint(w, "hello, ", caller.Token.Subject)
+}
+
+func withCookies(cfg guard.Config) guard.Config {
+	cfg.TokenFrom = []token.Extractor{token.Bearer, token.FromCookie("access"), token.FromCookie("refresh")}
+	return cfg
+}
+
+func setCookie(w http.ResponseWriter, name, raw string, life time.Duration) {
+	http.SetCookie(w, &http.Cookie{
+		Name:     name,
+		Value:    raw,
+		Path:     "/", // A logout clears the cookie at this path.
+		MaxAge:   int(life.Seconds()),
+		HttpOnly: true,
+		Secure:   true,
+		SameSite: http.SameSiteLaxMode,
+	})
+}
+
+func streamTime(g *guard.Guard) http.Handler {
+	return g.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		caller, _ := token.FromContext(r.Context()) // Protect has put the caller there.
+		ctx, cancel := g.UntilLogout(r.Context(), caller)
+		defer cancel()
+
+		w.Header().Set("Content-Type", "text/event-stream")
+		for {
+			select {
+			case now := <-time.After(time.Second):
+				fmt.Fprintf(w, "data: %s\n\n", now.Format(time.TimeOnly))
+				http.NewResponseController(w).Flush()
+			case <-ctx.Done():
+				fmt.Fprintf(w, "event: end\ndata: %d\n\n", token.Status(context.Cause(ctx)))
+				return
+			}
+		}
+	}))
+}
+
+// Users stands for the application's table of users.
+type Users interface {
+	ChangePassword(user, oldPassword, newPassword string) error
+	Delete(user string) error
+}
+
+func changePassword(g *guard.Guard, users Users, logIn func(http.ResponseWriter, string)) http.Handler {
+	return g.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		caller, _ := token.FromContext(r.Context())
+		user := caller.Token.Subject
+		if err := users.ChangePassword(user, r.PostFormValue("old"), r.PostFormValue("new")); err != nil {
+			http.Error(w, "the password is unchanged", http.StatusForbidden)
+			return
+		}
+		if err := g.LogoutUser(r.Context(), user); err != nil {
+			http.Error(w, "other devices may still be logged in", token.Status(err))
+			return
+		}
+		logIn(w, user) // This is your login's code, which mints tokens with a new sid.
+	}))
+}
+
+// logInAgain is the end of a password change with package sessions.
+func logInAgain(g *guard.Guard, s *sessions.Manager, user string) http.Handler {
+	return g.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx := r.Context()
+		if err := g.LogoutUser(ctx, user); err != nil {
+			token.WriteError(w, err, "api")
+			return
+		}
+		tokens, err := s.Login(ctx, user, sessions.From(r))
+		s.Respond(w, tokens, err)
+	}))
+}
+
+// After an error, call deleteUser again.
+func deleteUser(ctx context.Context, g *guard.Guard, users Users, user string) error {
+	if err := users.Delete(user); err != nil { // Delete first, so that no login can follow the logout.
+		return err
+	}
+	return g.LogoutUser(ctx, user)
+}
