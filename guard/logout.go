@@ -131,8 +131,8 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 //   - The guard cannot tell under which issuer's name the replicas of its database look the user up.
 //
 // Give all programs of an application the same Config. Where they differ, the table in
-// docs/library/bans.md#if-your-programs-settings-differ says which issuer names a call uses, and when it stores
-// nothing.
+// docs/reference/revocation-rules.md#programs-whose-settings-differ says which issuer names a call uses, and when it
+// stores nothing.
 //
 // These three methods use the administrators' reserve, so they work on a full list.
 func (g *Guard) LogoutUser(ctx context.Context, user string) error {
