@@ -78,6 +78,12 @@ type submission struct {
 	purpose rules.Purpose
 }
 
+// reliesOnLaterWrite reports whether the record may be one of several, of which only the last waits for the peers. That
+// one wait suffices, because a peer that acknowledges a record has this node's earlier records too.
+func (s submission) reliesOnLaterWrite() bool {
+	return s.ack == rescind.AckLocal || s.purpose == rules.ForImport
+}
+
 // submit adds a record to the set, and waits until the record is as durable as the ack level requires.
 func (w *writer) submit(ctx context.Context, record rescind.Record, s submission) (rescind.Receipt, error) {
 	if w.records.exceedsWithdrawals(record) {
@@ -106,50 +112,100 @@ func (w *writer) submitInternal(ctx context.Context, record rescind.Record) erro
 	return w.persist(ctx, time.Now(), joined, localWrite)
 }
 
-// replicate stores a record and waits as its plan requires. The record must already be in the set. The parameter
-// changed is false if the set held the same record before this request.
+// replicate stores a record and waits as its plan requires, except where an earlier call has done so. The record must
+// already be in the set. The parameter changed is false if the set held the same record before this request.
 func (w *writer) replicate(
 	ctx context.Context, record rescind.Record, changed bool, s submission,
 ) (receipt rescind.Receipt, err error) {
-	kind := kindOfRevocation(s.purpose, record)
-	plan := w.plan(s.ack, kind)
-	reliesOnLaterWrite := s.ack == rescind.AckLocal || kind == importWrite // See dedupCache.lastLocal.
+	work := w.remainingWork(record, changed, s)
+	switch work.kind {
+	case writeAndWait:
+		if err := w.propose(ctx, record, work.waiter); err != nil {
+			return rescind.Receipt{}, err
+		}
+		err = w.awaitAndRemember(ctx, record, work.waiter)
+	case waitOnly:
+		w.acks.Rejoin(work.waiter, work.upTo)
+		signal(w.wantsAcks) // The earlier writes may have asked only a sample of the peers.
+		err = w.awaitAndRemember(ctx, record, work.waiter)
+	case answerAtOnce: // The waiter already holds the earlier call's acknowledgements.
+	}
+	if s.reliesOnLaterWrite() && nodeapi.Stored(err) {
+		w.dedup.noteLocal(work.waiter.Number())
+	}
+
+	receipt = w.receiptOf(record, work.waiter)
+	if err != nil {
+		receipt.Reason = w.backend.obstacle(work.waiter.level)
+	}
+	return receipt, err
+}
+
+// writeWork is what a call must still do for its record.
+type writeWork struct {
+	kind   workKind
+	waiter *ackWaiter
+	upTo   uint64 // With waitOnly, the peers must acknowledge this node's records up to this sequence number.
+}
+
+type workKind uint8
+
+const (
+	writeAndWait workKind = iota // The call stores and sends the record under a new sequence number, and waits.
+	waitOnly                     // The call writes nothing, and waits for records that this node has stored earlier.
+	answerAtOnce                 // The call neither writes nor waits.
+)
+
+// remainingWork compares what a call requires with what earlier calls have achieved for the same record.
+func (w *writer) remainingWork(record rescind.Record, changed bool, s submission) writeWork {
+	plan := w.plan(s.ack, kindOfRevocation(s.purpose, record))
 
 	// Even a record that was already in the set may not be durable, because an earlier request may still be writing it,
 	// or because a peer has sent it. Only the cache w.dedup shows what earlier calls have achieved.
 	earlier, lastLocal, isCached := w.dedup.find(record)
 	isRepeat := isCached && !changed
+	if !isRepeat {
+		return writeWork{kind: writeAndWait, waiter: w.newWaiter(s.start, plan)}
+	}
+
+	// lastLocal is the sequence number of the latest record that relies on a later write. That record may belong to the
+	// same logout, so this call must wait for it too.
 	upTo := earlier.seq
-	if !reliesOnLaterWrite {
+	if !s.reliesOnLaterWrite() {
 		upTo = max(upTo, lastLocal)
 	}
 
-	waiter := w.newWaiter(s.start, plan)
-	isFulfilled := isRepeat && earlier.fulfils(waiter)
-	if !isFulfilled || upTo > earlier.seq {
-		if isRepeat {
-			waiter = w.newWaiter(s.start, plan) // The first waiter holds the earlier call's acknowledgements.
-		}
-		isWrittenEnough := isRepeat && earlier.writes >= maxWrites
-		if isFulfilled || isWrittenEnough {
-			w.acks.Rejoin(waiter, upTo)
-			signal(w.wantsAcks) // The earlier writes may have asked only a sample of the peers.
-		} else if err := w.propose(ctx, record, waiter); err != nil {
-			return rescind.Receipt{}, err
-		}
-		err = w.await(ctx, waiter)
-		if nodeapi.Stored(err) {
-			w.dedup.remember(record, waiter)
-		}
+	// fulfils copies the earlier call's acknowledgements into its argument, so a call that waits needs another waiter.
+	answered := w.newWaiter(s.start, plan)
+	isFulfilled := earlier.fulfils(answered)
+	switch {
+	case isFulfilled && upTo == earlier.seq:
+		// The earlier call has waited for everything that this call requires.
+		return writeWork{kind: answerAtOnce, waiter: answered}
+	case isFulfilled:
+		// This record is confirmed, but a newer record relies on this call's wait.
+		return writeWork{kind: waitOnly, waiter: w.newWaiter(s.start, plan), upTo: upTo}
+	case earlier.writes >= maxWrites:
+		// Acknowledgements are missing, but a caller that asks for too many must not cause writes without end.
+		return writeWork{kind: waitOnly, waiter: w.newWaiter(s.start, plan), upTo: upTo}
+	default:
+		// Acknowledgements are missing, and a new write reaches the peers sooner than a repair does.
+		return writeWork{kind: writeAndWait, waiter: w.newWaiter(s.start, plan)}
 	}
-	if reliesOnLaterWrite && nodeapi.Stored(err) {
-		w.dedup.noteLocal(waiter.Number())
-	}
+}
 
-	receipt = waiter.Receipt()
-	if err != nil {
-		receipt.Reason = w.backend.obstacle(plan.level)
+// awaitAndRemember is like await. If the record is stored, even unconfirmed, it caches the result for repeats.
+func (w *writer) awaitAndRemember(ctx context.Context, record rescind.Record, waiter *ackWaiter) error {
+	err := w.await(ctx, waiter)
+	if nodeapi.Stored(err) {
+		w.dedup.remember(record, waiter)
 	}
+	return err
+}
+
+// receiptOf describes a record, and the acknowledgements that waiter has collected for it.
+func (w *writer) receiptOf(record rescind.Record, waiter *ackWaiter) rescind.Receipt {
+	receipt := waiter.Receipt()
 	receipt.Digest = record.Digest
 	receipt.IssuedBefore, receipt.ExpiresAt = record.IssuedBefore.Time(), record.ExpiresAt.Time()
 	id := w.backend.Identity()
@@ -157,7 +213,7 @@ func (w *writer) replicate(
 		Origin: gossip.Origin(id.Origin),
 		At:     gossip.Position{Epoch: id.Epoch, Seq: waiter.Number()},
 	}.String()
-	return receipt, err
+	return receipt
 }
 
 // persist stores a record that is already in the set, and that has no ack level and no receipt.
