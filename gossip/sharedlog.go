@@ -29,30 +29,47 @@ import (
 // need not wait for its heartbeats, because every record that it acknowledges is in the log.
 func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 	c.loggedAsOf = asOf
-	if fleet.Of(c) != nil {
+
+	// With a database, the positions are kept for the peers that this node meets later, and for the writers that wait
+	// for this node's acknowledgement.
+	if c.hasDatabase() {
 		c.logged = positions
 		c.answerer.noteRead(now)
 		for _, p := range c.peers.all() {
 			c.vouchIfLogged(now, p)
 		}
 	}
+
+	// A quiet node is a replica of a large fleet that has stopped its heartbeats, and relies on the database alone. It
+	// keeps its peer table empty, so that its cost does not grow with the fleet. c.logged has the positions meanwhile.
 	if !c.quiet.isQuiet {
 		c.trackLogged(now, positions)
 	}
 	c.progress(now)
 }
 
+// hasDatabase reports whether the shared log is an SQL database, in which the running replicas also register. It is
+// false for any other shared log, such as a JetStream stream.
+func (c *Core) hasDatabase() bool { return fleet.Of(c) != nil }
+
+// isRegistered reports whether this node has a database, and p is registered in it.
+func (c *Core) isRegistered(p *peer) bool {
+	return c.hasDatabase() && fleet.Of(c).IsRegistered(uint64(p.origin))
+}
+
+func (c *Core) sharesDatabaseWith(p *peer) bool { return p.usesSharedLog() && c.hasDatabase() }
+
 // vouchIfLogged applies the latest call of Vouch to p, if this node has a database and p writes to it. It is also
 // called for each new peer. This node would otherwise fetch that peer's records, and append them to the log again.
 func (c *Core) vouchIfLogged(now time.Duration, p *peer) {
-	if at, isLogged := c.logged[p.origin]; isLogged {
+	at, isLogged := c.logged[p.origin]
+	switch {
+	case isLogged:
 		c.vouchFor(now, p, at)
-	} else if replica := fleet.Of(c); replica != nil && replica.IsRegistered(uint64(p.origin)) {
+	case c.isRegistered(p): // The peer writes to the log, but this node has read none of its records there yet.
 		c.vouchFor(now, p, Position{Epoch: c.cfg.Epoch}) // All replicas with a database have the same epoch.
 	}
 }
-
-func (c *Core) sharesDatabaseWith(p *peer) bool { return p.usesSharedLog() && fleet.Of(c) != nil }
 
 // trackLogged applies the positions, and adds their origins to the peer table.
 func (c *Core) trackLogged(now time.Duration, positions map[Origin]Position) {
