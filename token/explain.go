@@ -225,27 +225,55 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 	return findings
 }
 
-// lookUp returns a finding for each identifier of n. For the token's current name, it lists absent claims too.
+// lookUp returns the findings that an explanation lists for n, which is one of the names of a token.
 func (n name) lookUp(explainer Explainer) (findings []Finding) {
 	for _, f := range explainer.Explain(n.Token) {
-		found := Finding{Finding: f, Name: f.Scope.String(), Value: n.Value(f.Scope), key: keyOf(n.Token, f)}
-		switch {
-		case f.Scope == rescind.ScopeJTI && (n.ID == "" || n.IssuedAt > rescind.Narrowed):
-			continue // The narrow names stand for the jti.
-		case n.label == "":
-		case found.Value == "", f.Scope == rescind.ScopeIss && (n.ID == "" || n.derived): // Another name shows that iss.
-			continue
-		case n.derived:
-			found.Name, found.Value = n.label, ""
-		default:
-			found.Name += " (" + n.label + ")"
+		if n.lists(f.Scope) {
+			found := Finding{Finding: f, key: keyOf(n.Token, f)}
+			found.Name, found.Value = n.describe(f.Scope)
+			findings = append(findings, found)
 		}
-		if strings.HasPrefix(found.Value, rescind.DerivedIDPrefix) {
-			found.Value = "" // the verifier derived this ID; the token has no jti
-		}
-		findings = append(findings, found)
 	}
 	return findings
+}
+
+// isCurrent reports whether n holds the token's claims as the present settings define them. Every other name has a
+// label: "alias" for the same claims under an alias of the issuer, for example.
+func (n name) isCurrent() bool { return n.label == "" }
+
+// lists reports whether an explanation has a finding for one claim of n. The current name lists every claim, even an
+// absent one. Another name lists only what it adds.
+func (n name) lists(scope rescind.Scope) bool {
+	switch {
+	case scope == rescind.ScopeJTI && (n.ID == "" || n.IssuedAt > rescind.Narrowed):
+		// Either n has no jti, or a holder's logout has narrowed the jti, which other users may share. Derived names then
+		// have the findings for it: the token's content, and its jti together with a cutoff or its user.
+		return false
+	case n.isCurrent():
+		return true
+	case n.Value(scope) == "":
+		return false
+	case scope == rescind.ScopeIss:
+		// All names under one issuer name share its iss, so only the one with the token's own jti lists it.
+		return n.ID != "" && !n.derived
+	}
+	return true
+}
+
+// describe returns the Name and Value of the finding for one claim of n. It hides the IDs that Rescind has derived.
+func (n name) describe(scope rescind.Scope) (claim, value string) {
+	value = n.Value(scope)
+	if strings.HasPrefix(value, rescind.DerivedIDPrefix) {
+		value = "" // the verifier derived this ID; the token has no jti
+	}
+
+	switch {
+	case n.isCurrent():
+		return scope.String(), value
+	case n.derived:
+		return n.label, ""
+	}
+	return scope.String() + " (" + n.label + ")", value
 }
 
 func keyOf(t rescind.Token, f rescind.Finding) rescind.Key {
