@@ -100,7 +100,10 @@ func (l Logout) targetsOfUnnamed(table Table) (Table, error) {
 }
 
 // acceptedRows is for a guard without a name. It returns the rows of the named applications whose tokens the logout
-// should end. Either a token chooses them, or the secret does.
+// should end. It serves two rules of "Programs whose settings differ", in docs/reference/revocation-rules.md:
+//
+//   - The method of an unnamed guard also stores under the named application that shares its secret.
+//   - If that guard logs out a token, or has an Audience, the token's iss chooses the application instead.
 func (l Logout) acceptedRows(table Table) Table {
 	acceptsToken := func(row recorded) bool { return l.HasSeenToken && row.mayAccept(l.Iss) }
 	named := table.where(recorded.isNamed)
@@ -108,18 +111,27 @@ func (l Logout) acceptedRows(table Table) Table {
 	bySecret := named.where(func(row recorded) bool { return row.hasSameSecret() || acceptsToken(row) })
 
 	switch {
-	case len(l.Own.Audience) > 0: // With an audience, a shared secret does not imply shared tokens.
+	case len(l.Own.Audience) > 0:
+		// With an audience, a shared secret does not imply shared tokens. Before the first token, no row is chosen.
 		return byToken
 	case !l.HasSeenToken:
+		// The guard may be a script, which has only its secret to go by.
 		return bySecret
 	case l.Proof == VerifiedToken:
+		// The guard has verified the token. An application that refuses its iss has nothing to end.
 		return byToken
 	case l.Proof == VouchedClaims && len(byToken) > 0:
+		// This is LogoutClaims. An application that verifies tokens itself may ignore iss, so an iss that no row accepts
+		// rules no application out, and the cases below apply.
 		return byToken
 	case !bySecret.isOneApplication() && !bySecret.has(recorded.isProven):
-		return byToken // The row of a misspelt script must not make the API's own bans fail.
+		// Several names share the secret, and no program with one of them has checked a token. One may be that of a
+		// misspelt script, whose row must not make the API's own bans fail.
+		return byToken
+	default:
+		// The guard may be a back office with logins of its own, whose tokens say nothing about the API.
+		return bySecret
 	}
-	return bySecret
 }
 
 func (l Logout) otherRows(table Table) Table {
