@@ -25,16 +25,36 @@ type takeover struct {
 	store   gossip.Store
 	gate    startGate
 
-	// obstacle says why this node must not become ready without a running peer, and is empty if it may. It is nil
-	// before the first survey, and while seedSearch expects a heartbeat.
-	obstacle atomic.Pointer[string]
+	searched atomic.Pointer[searchResult] // The latest result of search. It is never nil.
 
 	logAt time.Duration // When a lasting reason is logged next, or 0 if there is no reason.
 	kind  ReasonKind    // This is the kind of the latest reason.
 }
 
+// searchResult is what the search for replicas in memory has found so far.
+type searchResult struct {
+	outcome  searchOutcome
+	obstacle string // With searchBlocked, this says what may hide a replica.
+}
+
+type searchOutcome uint8
+
+const (
+	// searchPending means that it is too early to tell. Either the first survey has not ended, or a node has just
+	// answered a probe, and its first heartbeat is expected.
+	searchPending searchOutcome = iota
+
+	// searchBlocked means that a replica may be running where this node cannot reach it, such as behind a failing seed.
+	searchBlocked
+
+	// searchClear means that nothing hides a replica, or that this node has stopped waiting for an obstacle. Only a node
+	// with a used store stops waiting; seedSearch.limit says when.
+	searchClear
+)
+
 func newTakeover(n *Node) *takeover {
 	t := &takeover{cfg: n.cfg, state: n.state, network: n.network, log: n.log}
+	t.searched.Store(&searchResult{outcome: searchPending})
 	t.gate = startGate{cfg: n.cfg, set: n.set, replica: n.replica}
 	t.store = gossip.Store{
 		IsReady:       n.life.hasBeenReady,
@@ -68,14 +88,16 @@ func (t *takeover) configure(s takingStore) *gossip.Store {
 	t.gate.isInUse = !s.isNew
 	t.gate.commandFlags = s.commandFlags
 	if s.skipsSearch {
-		t.obstacle.Store(new(""))
+		t.searched.Store(&searchResult{outcome: searchClear})
 	}
 	return &t.store
 }
 
+// mayStartEmpty reports whether the search lets this node become ready without a running peer. Config.Bootstrap
+// overrides an obstacle, but not a pending search.
 func (t *takeover) mayStartEmpty() bool {
-	obstacle := t.obstacle.Load()
-	return obstacle != nil && (*obstacle == "" || t.cfg.Bootstrap)
+	outcome := t.searched.Load().outcome
+	return outcome == searchClear || (outcome == searchBlocked && t.cfg.Bootstrap)
 }
 
 func noQuietPeers() map[gossip.Origin]string { return nil }
@@ -94,7 +116,7 @@ func (t *takeover) search(ctx context.Context, nats NATSClient, quietPeers func(
 		// store is new, because the whole fleet may still be waiting for the seeds.
 		quiet := slices.Collect(maps.Keys(quietPeers()))
 		if len(quiet) > 0 && !t.store.New {
-			t.obstacle.Store(new(""))
+			t.searched.Store(&searchResult{outcome: searchClear})
 			return
 		}
 
@@ -113,17 +135,18 @@ func (t *takeover) search(ctx context.Context, nats NATSClient, quietPeers func(
 			survey.NATSError = natsErr
 		}
 		obstacle, isOverdue := search.observe(steady(), &survey, reached)
-		if isOverdue {
-			if !hasWarned {
-				t.log.Warn("stopped waiting for the seeds: if replicas in memory are running, this node lacks their "+
-					"logouts until it reaches them", "cause", obstacle)
-			}
-			obstacle, hasWarned = "", true
+		if isOverdue && !hasWarned {
+			hasWarned = true
+			t.log.Warn("stopped waiting for the seeds: if replicas in memory are running, this node lacks their "+
+				"logouts until it reaches them", "cause", obstacle)
 		}
-		if search.expectsHeartbeat() {
-			t.obstacle.Store(nil)
-		} else {
-			t.obstacle.Store(&obstacle)
+		switch {
+		case search.expectsHeartbeat():
+			t.searched.Store(&searchResult{outcome: searchPending})
+		case obstacle == "", isOverdue:
+			t.searched.Store(&searchResult{outcome: searchClear})
+		default:
+			t.searched.Store(&searchResult{outcome: searchBlocked, obstacle: obstacle})
 		}
 		if !retry.Pause(ctx, pauses.NextBackOff()) {
 			return
@@ -159,7 +182,7 @@ func (t *takeover) reasons(core *gossip.Core, now time.Duration) (reasons []Reas
 
 func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.StoreWait) Reason {
 	name, isRefused := core.OtherStore(now)
-	switch obstacle := t.obstacle.Load(); {
+	switch {
 	case isRefused && core.OtherStoreIsNamed():
 		return because(ReasonOtherStore, "this node and %.80q ignore each other, because named members cannot share a "+
 			"list with replicas in memory: first run the members without cluster.members, then replace the replicas, and "+
@@ -185,22 +208,32 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 	case wait == gossip.WaitsForLostList:
 		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list, so it would accept "+
 			"logged-out tokens: start one replica in memory, and stop it only when this node is ready")
-	case wait == gossip.WaitsForSearch && obstacle != nil && !t.store.New:
-		return because(ReasonLooking, "looking for replicas in memory, whose logouts this node's store would lack: %s. "+
-			"Fix that, or set cluster.bootstrap for this start only if no replica in memory is running "+
-			"(in Go: cluster.Config.Bootstrap)", *obstacle)
-	case wait == gossip.WaitsForSearch && obstacle != nil && (t.cfg.Gossip == nil || len(t.cfg.Gossip.Join) == 0):
-		return because(ReasonEmpty, "no peer reached, and this node's data directory is empty or incomplete: %s. Fix "+
-			"nats.url, or set cluster.bootstrap for this start only if the cluster is new "+
-			"(in Go: cluster.Config.NATS.URL, Config.Bootstrap)", *obstacle)
-	case wait == gossip.WaitsForSearch && obstacle != nil:
-		return because(ReasonEmpty, "no peer reached that holds a list, and this node's store is empty; one may be "+
-			"running: %s. Fix gossip.join, or set cluster.bootstrap for this start only if the cluster is new "+
-			"(in Go: cluster.Config.Gossip.Join, Config.Bootstrap)", *obstacle)
 	case wait == gossip.WaitsForSearch:
-		return because(ReasonLooking, "looking for a peer")
+		return t.explainSearch()
 	}
 	return Reason{}
+}
+
+// explainSearch returns the reason of a node that waits because mayStartEmpty is false.
+func (t *takeover) explainSearch() Reason {
+	result := t.searched.Load()
+	hasSeeds := t.cfg.Gossip != nil && len(t.cfg.Gossip.Join) > 0
+	switch {
+	case result.outcome == searchPending:
+		return because(ReasonLooking, "looking for a peer")
+	case !t.store.New:
+		return because(ReasonLooking, "looking for replicas in memory, whose logouts this node's store would lack: %s. "+
+			"Fix that, or set cluster.bootstrap for this start only if no replica in memory is running "+
+			"(in Go: cluster.Config.Bootstrap)", result.obstacle)
+	case !hasSeeds:
+		return because(ReasonEmpty, "no peer reached, and this node's data directory is empty or incomplete: %s. Fix "+
+			"nats.url, or set cluster.bootstrap for this start only if the cluster is new "+
+			"(in Go: cluster.Config.NATS.URL, Config.Bootstrap)", result.obstacle)
+	default:
+		return because(ReasonEmpty, "no peer reached that holds a list, and this node's store is empty; one may be "+
+			"running: %s. Fix gossip.join, or set cluster.bootstrap for this start only if the cluster is new "+
+			"(in Go: cluster.Config.Gossip.Join, Config.Bootstrap)", result.obstacle)
+	}
 }
 
 // logIfEmpty logs that a new store holds no records. That is a warning if the settings name a place with peers, whose
