@@ -197,9 +197,9 @@ func (t *ackTracker) markStoredLocked(w *ackWaiter) {
 	close(w.stored)
 }
 
-// Again checks once more whether each waiting call of Revoke has enough acknowledgements. Call it when the number or
+// WakeConfirmed wakes each waiting call of Revoke that has enough acknowledgements by now. Call it when the number or
 // the set of required acknowledgements may have changed.
-func (t *ackTracker) Again() {
+func (t *ackTracker) WakeConfirmed() {
 	t.eachWaiting(func(w *ackWaiter) {
 		w.settle()
 		if w.done {

@@ -35,10 +35,17 @@ func (t *ackTracker) SetReplicas(members []gossip.Member) {
 		}
 	}
 
-	previous := t.replicas.current.Swap(&awaited)
-	if previous == nil || !slices.Equal(*previous, awaited) {
-		t.Again()
+	// A waiting logout may have lacked only the acknowledgement of a replica that is no longer awaited.
+	if t.replicas.replace(awaited) {
+		t.WakeConfirmed()
 	}
+}
+
+// replace sets the awaited replicas, and reports whether they have changed. Only the loop calls it.
+func (r *awaitedReplicas) replace(replicas []awaitedReplica) (changed bool) {
+	changed = !slices.Equal(r.all(), replicas)
+	r.current.Store(&replicas)
+	return changed
 }
 
 // all returns the awaited replicas.
@@ -47,18 +54,4 @@ func (r *awaitedReplicas) all() []awaitedReplica {
 		return nil
 	}
 	return *r.current.Load()
-}
-
-// refreshAwaitedReplicas makes logouts wait for the replicas that the core has met since the latest view. Such a
-// replica may already be ready, so the loop calls this method before any logout can complete.
-func (l *loop) refreshAwaitedReplicas() {
-	if !l.mayHaveNewReplicas {
-		return
-	}
-	l.mayHaveNewReplicas = false
-
-	// Listing the core's members is costly. It is needless if the view has members, and logouts wait for none of them.
-	if known := l.state.members(); len(known) == 0 || len(l.backend.awaited(known)) > 0 {
-		l.writer.acks.SetReplicas(l.backend.awaited(l.core.Members(steady())))
-	}
 }

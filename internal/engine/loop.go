@@ -447,6 +447,20 @@ func (l *loop) stepCore(at time.Duration, m gossip.Message) {
 	}
 }
 
+// refreshAwaitedReplicas makes logouts wait for the replicas that the core has met since the latest view. Such a
+// replica may already be ready, so the loop calls this method before any logout can complete.
+func (l *loop) refreshAwaitedReplicas() {
+	if !l.mayHaveNewReplicas {
+		return
+	}
+	l.mayHaveNewReplicas = false
+
+	// Listing the core's members is costly. It is needless if the view has members, and logouts wait for none of them.
+	if known := l.state.members(); len(known) == 0 || len(l.backend.awaited(known)) > 0 {
+		l.writer.acks.SetReplicas(l.backend.awaited(l.core.Members(steady())))
+	}
+}
+
 // isAboutRecords reports whether m is a batch or an acknowledgement.
 func isAboutRecords(m gossip.Message) bool {
 	switch m.Body.(type) {
@@ -482,7 +496,7 @@ func (l *loop) processReady() {
 		l.writer.acks.Acked(a, l.monitor.propagation)
 	}
 	if l.backend.trackStored(l.core) {
-		l.writer.acks.Again()
+		l.writer.acks.WakeConfirmed()
 	}
 	// Go's scheduler runs the most recently woken goroutine first. Wake the transports last, so that the peers get a
 	// record before the followers do.

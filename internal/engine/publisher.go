@@ -78,10 +78,10 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 	previous := p.state.publish(v)
 	p.replica.Versions.BoundMoved()
 	if previous != nil && !v.confirmsLike(previous) {
-		p.acks.Again() // Waiting calls of Revoke may now be confirmable, so check them again.
+		p.acks.WakeConfirmed()
 	}
 	if ready && p.life.markReady() {
-		p.acks.Again()
+		p.acks.WakeConfirmed()
 		p.log.Info("ready", "revocations", p.replica.Revocations())
 	}
 	return v
