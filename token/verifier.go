@@ -345,14 +345,17 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 			return nil, err
 		}
 		a.raw = strings.Clone(raw) // The caller may reuse that memory for an unverified token.
-		if a.cached = v.cache != nil && (!a.cheap || v.cache.admits(raw)); a.cached {
+		a.cached = v.shouldCache(a)
+		if a.cached {
 			v.cache.put(a.raw, a, v.expiryCutoff())
 		}
 	}
-	if verified == nil {
-		if verified = &a.Verified; a.cached { // Only a token that other requests share needs a copy.
-			verified = new(Verified)
-		}
+	switch {
+	case verified != nil: // The caller has provided the memory.
+	case a.cached: // Other requests share a, so this one needs a copy.
+		verified = new(Verified)
+	default:
+		verified = &a.Verified
 	}
 
 	verified, err := v.accept(verified, a, r)
@@ -362,11 +365,21 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 	return verified, err
 }
 
+// shouldCache reports whether to cache a token that has just been authenticated. A token whose signature is cheap to
+// check, such as an HMAC, must not evict another each time, so a full cache admits it only if it soon comes again.
+func (v *Verifier) shouldCache(a *signedToken) bool {
+	if v.cache == nil {
+		return false
+	}
+	return !a.cheap || v.cache.admits(a.raw)
+}
+
 // accept checks the claims and revocations of a, and fills verified if they pass.
 func (v *Verifier) accept(verified *Verified, a *signedToken, r verifyOptions) (*Verified, error) {
 	now := v.config.Now()
 	err := v.validateClaims(a, r, rescind.MillisOf(now))
 	if err != nil && dependsOnTime(err) {
+		// The clock may be wrong. Unless the node trusts it, the error becomes ErrNotReady, or ErrRevoked if that applies.
 		now, err = v.refuseByTime(a, r)
 	}
 	if err != nil {
@@ -377,16 +390,21 @@ func (v *Verifier) accept(verified *Verified, a *signedToken, r verifyOptions) (
 		v.reviewRefusal(err, r)
 		return nil, err
 	}
-	// A token that a suspension refuses is observed too, so that the cutoff of the reinstatement covers it.
-	if err = v.checkRevocationAndStatus(a, r, rescind.MillisOf(now)); err != nil && err != errSuspended {
-		return nil, err
-	}
-	if at := rescind.MillisOf(now); a.claims.issued > at && a.claims.issued <= v.latestIssue(at, r) {
-		a.issuer.Clock.observe(a, at)
+
+	at := rescind.MillisOf(now)
+	err = v.checkRevocationAndStatus(a, r, at)
+	if err == nil || err == errSuspended {
+		// The issuer's Clock moves the cutoff of later logouts past a token that is dated ahead. A token that a suspension
+		// refuses is observed too, so that the cutoff of the reinstatement covers it.
+		isDatedAhead := a.claims.issued > at && a.claims.issued <= v.latestIssue(at, r)
+		if isDatedAhead {
+			a.issuer.Clock.observe(a, at)
+		}
 	}
 	if err != nil {
 		return nil, err
 	}
+
 	*verified = a.Verified
 	verified.Token.ExpiresAt = v.expiry(a, r)
 	if !r.inWindow {
