@@ -85,12 +85,13 @@ func (s *Service) serve(
 	if unread != nil {
 		err = errorDespiteUnread(err, unread)
 	}
-	failsOnlyForAudience := func() bool { return len(plan.Spared) > 0 && errors.Is(err, token.ErrAudience) }
-	if err == nil || failsOnlyForAudience() {
+	// A cookie that the logout has ignored may hold a token that lives on, although the other tokens have ended.
+	if err == nil || failsOnlyForAudience(plan, err) {
 		err = cmp.Or(s.checkSkippedCookies(r, presented, route.Places), err)
 	}
 
-	if failsOnlyForAudience() || hasEndedForGood(status, err, route.Everywhere) {
+	// The cookies of the tokens in plan.Spared always stay, because those tokens are valid for another audience.
+	if failsOnlyForAudience(plan, err) || hasEndedForGood(status, err, route.Everywhere) {
 		if route.clearCookies != nil {
 			route.clearCookies(w, r)
 		}
@@ -100,6 +101,13 @@ func (s *Service) serve(
 		problem.WriteJSON(w, status, receipt)
 	}
 	return presented.Refusal(err)
+}
+
+// failsOnlyForAudience reports whether a logout has ended this application's tokens, and gets a 403 only because a
+// token for another audience stays valid. That happens if the other token is not in a cookie. In a cookie, it causes
+// only a warning. If it is the request's only token, the answer is a 403 too, but plan.Spared is empty.
+func failsOnlyForAudience(plan token.LogoutPlan, err error) bool {
+	return len(plan.Spared) > 0 && errors.Is(err, token.ErrAudience)
 }
 
 // without returns presented without the given tokens.
