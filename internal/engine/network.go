@@ -174,20 +174,18 @@ func (n *network) sendEncoded(out gossip.Outgoing, plain []byte, only messageTra
 	}
 	_, isAck := out.Message.Body.(*gossip.Ack)
 	switch to := delivery.Node(out.To); {
-	case out.Gossip:
+	case out.Gossip: // The members pass the message on to each other, which only memberlist can do.
 		if n.memberlist != nil {
 			n.memberlist.Gossip(sealed, to)
 		}
 	case only != nil && len(sealed) <= smallMessage:
 		only.Broadcast(sealed)
-	case to == 0:
+	case to == 0: // The message is for all members.
 		for _, t := range n.transports {
 			t.Broadcast(sealed)
 		}
 	case isAck && n.hasBoth():
-		if !n.memberlist.Send(to, sealed) || !n.ackRoutes.withhold(out.To, sealed) {
-			n.nats.Send(to, sealed)
-		}
+		n.sendAck(out.To, sealed)
 	case len(sealed) <= smallMessage:
 		for _, t := range n.transports {
 			t.Send(to, sealed)
@@ -202,7 +200,18 @@ func (n *network) sendEncoded(out gossip.Outgoing, plain []byte, only messageTra
 	}
 }
 
-// sendWithheld sends an acknowledgement from ackRoutes over NATS, unless it is nil.
+// sendAck sends an acknowledgement at a node with both transports. Memberlist alone carries it while the peer's batches
+// arrive only straight from that peer over memberlist. n.ackRoutes then withholds the copy for NATS.
+func (n *network) sendAck(to gossip.Origin, sealed []byte) {
+	isSent := n.memberlist.Send(delivery.Node(to), sealed)
+	if isSent && n.ackRoutes.withhold(to, sealed) {
+		return
+	}
+	n.nats.Send(delivery.Node(to), sealed)
+}
+
+// sendWithheld sends the copy of an acknowledgement that sendAck has withheld, unless it is nil. n.ackRoutes releases
+// that copy when the peer's batch also arrives another way, because memberlist may work in only one direction.
 func (n *network) sendWithheld(to gossip.Origin, ack []byte) {
 	if ack != nil {
 		n.nats.Send(delivery.Node(to), ack)
@@ -232,7 +241,8 @@ func (n *network) receive(via string, sealed []byte) {
 
 	b, isBatch := m.Body.(*gossip.Batch)
 	if isBatch { // This precedes Admit, so that a copy which Seen rejects always finds the batch.
-		n.sendWithheld(m.From, n.ackRoutes.noteBatch(m.From, sealed, via == "gossip"))
+		isDirect := via == "gossip" // Neither NATS nor another member has passed the batch on.
+		n.sendWithheld(m.From, n.ackRoutes.noteBatch(m.From, sealed, isDirect))
 	}
 	apart := time.Duration(rescind.MillisOf(n.cfg.Now())-m.Clock) * time.Millisecond
 	if err := n.guard.Admit(path, sealed, apart.Abs() <= rescind.MaxClockSkew); err != nil {
