@@ -95,21 +95,26 @@ func (s *Set) Digest(k rescind.Key) rescind.Digest { return s.prf.digest(k) }
 // Revoked reports whether a record covers t. It does not block, and skips all empty scopes with one atomic load. It
 // allocates only to cache a new issuer, or a new pair of client_id and kid.
 func (s *Set) Revoked(t *rescind.Token) bool {
-	held := s.counts.scopes.Load()
+	held := s.counts.scopes.Load() // a bit for each scope that has records
 	if held == 0 {
 		return false
 	}
-	k := s.issuers.same(t.Issuer)
+	k := s.issuers.same(t.Issuer) // This fast lookup compares only the addresses of the strings.
 	if k == nil {
 		var uncached knownIssuer
 		k = s.issuers.get(s.prf, t.Issuer, &uncached)
 	}
-	if held != 1<<rescind.ScopeJTI {
-		if held&legacyHeld != 0 && s.revokedByLegacy(t, held) {
+
+	holdsOnlyJTIs := held == 1<<rescind.ScopeJTI
+	if !holdsOnlyJTIs {
+		holdsLegacy := held&legacyHeld != 0 // The records of release 0.1 have other digests, and need their own lookup.
+		if holdsLegacy && s.revokedByLegacy(t, held) {
 			return true
 		}
 		return s.revokedByAny(k, t, held)
 	}
+
+	// One hash suffices. The Bloom filter rules out most tokens, and the exact tables decide on the others.
 	h := s.prf.one(&k.start, t.ID)
 	return s.mayHold(h) && t.ID != "" && s.confirm(k, rescind.ScopeJTI, h, t.IssuedAt)
 }
