@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,9 +63,6 @@ func TestWriteReleasedSettings(t *testing.T) {
 	dir := t.TempDir()
 	outputIn(t, dir, program, "keys", "generate", "--dir", ".")
 	fixtures.WriteFeatureFiles(t, dir)
-	if err := os.MkdirAll(base+".settings", 0o755); err != nil {
-		t.Fatal(err)
-	}
 	for _, role := range releasedRoles {
 		args, issuer := []string{"config", "print", "--tokens.issuers=trusted.yaml"}, "-\n"
 		for group := range strings.FieldsSeq(role.groups) {
@@ -78,8 +76,26 @@ func TestWriteReleasedSettings(t *testing.T) {
 		}
 		fixtures.ReplaceFile(t, filepath.Join(dir, "trusted.yaml"), issuer)
 		printed := strings.ReplaceAll(outputIn(t, dir, program, args...), dir+"/", "")
+		isSame := func(path string) bool { return fixtures.ReadText(t, path) == printed }
+		if slices.ContainsFunc(releasedSettings(t, role.name), isSame) {
+			continue
+		}
+
+		if err := os.MkdirAll(base+".settings", 0o755); err != nil {
+			t.Fatal(err)
+		}
 		fixtures.ReplaceFile(t, filepath.Join(base+".settings", role.name+".yaml"), printed)
 	}
+}
+
+// releasedSettings returns the files that the releases have printed for a role. Each text is kept once, under the first
+// release that printed it.
+func releasedSettings(t *testing.T, role string) []string {
+	paths, err := filepath.Glob(filepath.Join(releasedLists, "*.settings", role+".yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return paths
 }
 
 // TestReleasedSettingsStillServe gives 'config check' and 'serve' what each release has printed of its settings. Only
@@ -98,14 +114,15 @@ func TestReleasedSettingsStillServe(t *testing.T) {
 	roots.AppendCertsFromPEM([]byte(w.read("cert.pem")))
 	verifying := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
 
-	for _, release := range releases.All(t) {
-		printed, _ := filepath.Glob(filepath.Join(releasedLists, release.Commit+".settings", "*.yaml"))
+	releases.Names(t, filepath.Join(releasedLists, "names.txt")) // This fails unless .ci/compat/lists saw every release.
+	for _, releasedRole := range releasedRoles {
+		role := releasedRole.name
+		printed := releasedSettings(t, role)
 		if len(printed) == 0 {
-			t.Errorf("release %s has no settings; run .ci/compat/lists", release.Number)
+			t.Errorf("the role %s has no settings; run .ci/compat/lists", role)
 		}
 		for _, path := range printed {
-			role := strings.TrimSuffix(filepath.Base(path), ".yaml")
-			name := release.Commit + "-" + role
+			name := strings.TrimSuffix(filepath.Base(filepath.Dir(path)), ".settings") + "-" + role
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				if role == "sql" {
