@@ -5,8 +5,8 @@ import (
 	"go/doc"
 	"go/token"
 	"maps"
-	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -80,10 +80,8 @@ var renamed = map[string]string{
 }
 
 const (
-	// closedAt is the last release that added closed names freely. The file releasedNames lists that release's closed
-	// names, so that the check needs no Git history.
-	closedAt      = "915036f3"
-	releasedNames = "internal/testing/repository/testdata/closed-names.txt"
+	// closedAt is the last release that added closed names freely.
+	closedAt = "915036f3"
 
 	// notForApplications is a paragraph in the comment of each closed package that programs can reach.
 	notForApplications = "This package is not for applications, which use [rescind/guard]. " +
@@ -92,17 +90,20 @@ const (
 
 func TestBoundaryIsClosed(t *testing.T) {
 	t.Chdir(root)
-	current := closedNames(t, ".")
+	released := releasedClosedNames(t)
 	allowed := maps.Clone(allowedNames)
 	for name := range strings.FieldsSeq(leaseNames) {
 		allowed[name] = "See leaseNames."
 	}
-	for _, problem := range boundaryProblems(readReleasedNames(t), current, allowed, renamed) {
+	for _, problem := range boundaryProblems(released, closedNames(t, "."), allowed, renamed) {
 		t.Errorf("%s; see internal/testing/repository/boundary_test.go", problem)
 	}
+}
 
+func TestBoundaryIsStatedInEachClosedPackage(t *testing.T) {
+	t.Chdir(root)
 	packages := map[string]bool{}
-	for name := range current {
+	for name := range closedNames(t, ".") {
 		if dir, _, _ := strings.Cut(name, "."); isClosed("rescind/"+dir) && dir != "rescind" {
 			packages[dir] = true
 		}
@@ -152,34 +153,16 @@ func boundaryProblems(released []string, current map[string]bool, allowed, renam
 	return problems
 }
 
-func readReleasedNames(t *testing.T) []string {
-	text, err := os.ReadFile(releasedNames)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return strings.Fields(string(text))
-}
-
-// TestBoundaryListsTheRelease keeps names from being added to the list of released names. With -update-api it writes
-// that list, which changes only if closedAt or the function closedNames changes.
-func TestBoundaryListsTheRelease(t *testing.T) {
-	fixtures.NeedShell(t, "sh")
-	t.Chdir(root)
+// releasedClosedNames returns the closed names of the release closedAt. Without the Git history, it skips the test.
+func releasedClosedNames(t *testing.T) []string {
 	if exec.Command("git", "cat-file", "-e", closedAt).Run() != nil {
-		t.Skipf("this copy of the repository lacks the commit %s", closedAt)
+		t.Skipf("this test needs Git and the commit %s, which a shallow clone or an archive lacks", closedAt)
 	}
-	tree := t.TempDir()
-	extract := exec.Command("sh", "-c", `git archive "$0" '*.go' '*go.mod' | tar -x -C "$1"`, closedAt, tree)
+
+	archive := filepath.Join(t.TempDir(), "source.zip")
+	extract := exec.Command("git", "archive", "--output", archive, closedAt, "*.go", "*go.mod")
 	if out, err := extract.CombinedOutput(); err != nil {
 		t.Fatalf("extract %s: %v: %s", closedAt, err, out)
 	}
-	want := slices.Sorted(maps.Keys(closedNames(t, tree)))
-	if *updateAPI {
-		if err := os.WriteFile(releasedNames, []byte(strings.Join(want, "\n")+"\n"), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if !slices.Equal(readReleasedNames(t), want) {
-		t.Errorf("%s differs from the names of %s; restore it, and use allowedNames", releasedNames, closedAt)
-	}
+	return slices.Collect(maps.Keys(closedNames(t, fixtures.Unzip(t, archive))))
 }
