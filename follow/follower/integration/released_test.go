@@ -254,8 +254,13 @@ func (r *recording) wantEvents(dir string, events ...[]string) {
 	var waiting []string
 	for jti, event := range answer.Sets {
 		claims := string(must(hex.DecodeString(event)))
-		if !containsAll(claims, jti, recorded.Issuer) {
-			r.t.Errorf("the event %s lacks its jti or the subject's issuer: %s", jti, claims)
+		var set struct {
+			JTI    string
+			Events map[string]any
+		}
+		must(0, json.Unmarshal([]byte(claims), &set))
+		if set.JTI != jti || len(set.Events) != 1 || !strings.Contains(claims, recorded.Issuer) {
+			r.t.Errorf("the token %s needs that jti, one event and the subject's issuer, but is %s", jti, claims)
 		}
 		waiting = append(waiting, claims)
 	}
