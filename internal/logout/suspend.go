@@ -136,6 +136,9 @@ func (s *Service) suspend(ctx context.Context, req Request, copies []rescind.Key
 	}
 	own := len(writes)
 	writes = append(writes, s.writesOfSuspension(ctx, req)...)
+	if last := len(writes) - 1; last > own {
+		writes[last] = unconfirmedIfPending(writes[last])
+	}
 
 	receipts, err := nodeapi.InOrder(req.Ack, writes...)
 	switch {
@@ -146,6 +149,18 @@ func (s *Service) suspend(ctx context.Context, req Request, copies []rescind.Key
 		return rescind.Receipt{}, err
 	}
 	return receipts[own], err
+}
+
+// unconfirmedIfPending is for the write that follows a stored suspension. If a follower has yet to deliver that write,
+// the subject is banned all the same. So the audit log and the receivers learn of the ban, and the caller repeats it.
+func unconfirmedIfPending(write nodeapi.Write) nodeapi.Write {
+	return func(ack rescind.Ack) (rescind.Receipt, error) {
+		receipt, err := write(ack)
+		if errors.Is(err, rescind.ErrPending) {
+			return rescind.Receipt{Reason: "a record of the suspension has not reached a member"}, rescind.ErrUnconfirmed
+		}
+		return receipt, err
+	}
 }
 
 // writesOfSuspension begins with the suspension, so that nobody is logged out if the node refuses it. With the

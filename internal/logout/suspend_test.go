@@ -89,7 +89,7 @@ func TestADecisionIsConfirmedOnlyWithAllItsRecords(t *testing.T) {
 		},
 		"a record that only a follower has": {
 			hasBefore: true, failures: map[int]error{2: rescind.ErrPending},
-			writes: "ban:shop revoke:i revoke:shop!", err: rescind.ErrPending,
+			writes: "ban:shop revoke:i revoke:shop!", err: rescind.ErrUnconfirmed,
 		},
 		"an unconfirmed ban lifts nothing": {
 			hasAliasBan: true, failures: map[int]error{1: rescind.ErrUnconfirmed},
