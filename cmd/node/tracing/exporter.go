@@ -34,7 +34,7 @@ func exporterOptions(endpoint string, log *slog.Logger) (options []otlptracehttp
 	}
 	if strings.Contains(u.EscapedPath()+u.RawQuery+u.Fragment, "@") { // Each failure would quote the host and the path.
 		log.Warn("tracing is off, because the OTLP endpoint has an @ after its host, which may be part of a password; " +
-			"percent-encode that @, and put credentials into OTEL_EXPORTER_OTLP_HEADERS")
+			"move any credentials into OTEL_EXPORTER_OTLP_HEADERS, and percent-encode an @ that belongs to the path")
 		return nil, false
 	}
 	if given && strings.Trim(u.Path, "/") == "" {

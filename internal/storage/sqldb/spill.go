@@ -34,6 +34,9 @@ var (
 
 	// strayAddress matches an @ that is outside any parameter's value, and is followed by a host with a port or a path.
 	strayAddress = regexp.MustCompile(`^[^?]*(\?[^=]*)?@[^@?=]*[:/]`)
+
+	// anyAddress is like strayAddress, but also matches in a parameter's value, which a password can imitate.
+	anyAddress = regexp.MustCompile(`@[^@?=&]*[:/]`)
 )
 
 // spillOf judges the URL of db. It returns noSpill for an unknown driver, because a missing field does not read as a
@@ -60,11 +63,12 @@ func spillIn(url string, login *regexp.Regexp) spill {
 	if start == "" {
 		return noSpill // The other forms of a DSN end their password unambiguously.
 	}
-	location := parameterList.ReplaceAllString(url[len(start):], "$1")
+	rest := url[len(start):]
+	location := parameterList.ReplaceAllString(rest, "$1")
 	switch {
 	case strayAddress.MatchString(location):
 		return sureSpill
-	case strings.Contains(location, "@"):
+	case strings.Contains(location, "@"), anyAddress.MatchString(rest):
 		return possibleSpill
 	}
 	return noSpill
@@ -80,5 +84,5 @@ func withoutDriverText(err error) error {
 		cause = unfit
 	}
 	return fmt.Errorf("%w (the driver's error is hidden, because the URL has an @ after its host; percent-encode "+
-		"that @, or the special characters in the password)", cause)
+		"the special characters in the password, and that @ only if it belongs to a name or a parameter)", cause)
 }

@@ -30,6 +30,7 @@ func TestASpilledPasswordIsNeverQuoted(t *testing.T) {
 		{"postgresql://app:P@hunter2#x@db:5432", noSuchHost, badURL, true},
 		{"postgres://app:P@hunter2?x@db/app?sslmode=disable", noSuchHost, badURL, true},
 		{"postgres://app:P@hunter2/x@db", noSuchHost, "unavailable (the driver's error is hidden", false},
+		{"postgres://app:P@hunter2/x?y=z@db/app", noSuchHost, "unavailable (the driver's error is hidden", false},
 		{"postgres://app:P@db/hunter2@db", "no such database: hunter2", string(errLogin) + " (the driver's", true},
 		{"postgres://app:P@db/hunter2@db", `cannot parse "hunter2"`, badURL, true},
 
@@ -40,7 +41,7 @@ func TestASpilledPasswordIsNeverQuoted(t *testing.T) {
 
 		// There is no mistake.
 		{"", ofPgx + "app`: hostname resolving error: lookup db: no such host", "lookup db", false},
-		{"postgres://app@server:hunter2@db/app?sslrootcert=/a@b/c", "lookup db: no such host", "lookup db", false},
+		{"postgres://app@server:hunter2@db/app?user=app@server&sslrootcert=/a/b", "lookup db: no such host", "lookup db", false},
 		{"app:hunter2/@x@tcp(db:3306)/app", "lookup db: no such host", "lookup db", false},
 	} {
 		name := rand.Text() // A driver cannot be unregistered.
