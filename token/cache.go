@@ -145,9 +145,9 @@ func (c *cache) put(raw string, a *signedToken, cutoff rescind.Millis) {
 	s.bytes += size(raw, a)
 }
 
-// admits reports whether to cache a token whose signature is cheap to check. A full shard takes such a token at its
-// second sight. So a user's visit is served from the cache after two requests, while a million occasional tokens do not
-// pay for evicting each other.
+// admits reports whether to cache a token whose signature is cheap to check. A full shard takes such a token when it
+// comes a second time. So a user's visit is served from the cache after two requests, while a million occasional tokens
+// do not pay for evicting each other.
 func (c *cache) admits(raw string) bool {
 	return c.shard(raw).hasSpace() || c.noteSight(raw)
 }

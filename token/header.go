@@ -71,7 +71,9 @@ func (c *headerCache) parse(raw []byte, maxDepth int) (header, error) {
 // not contend for the entry.
 func (c *headerCache) remember(raw []byte, h header) {
 	const replaceEvery = 32
-	if last := c.last.Load(); last == nil || !bytes.Equal(last.raw, raw) && rand.IntN(replaceEvery) == 0 {
+	last := c.last.Load()
+	isOther := last != nil && !bytes.Equal(last.raw, raw)
+	if last == nil || (isOther && rand.IntN(replaceEvery) == 0) {
 		c.last.Store(&parsedHeader{h, raw})
 	}
 }

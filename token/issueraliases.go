@@ -90,13 +90,16 @@ const maxCoveredNames = 64
 // coveredNames keeps the results of issuerNamesWith for the first values of iss that a prefix covers, because deriving
 // a name hashes it several times. The names of further values are derived for each token.
 type coveredNames struct {
-	byIss   sync.Map     // maps iss to a []issuerName, which nobody may change
-	offered atomic.Int64 // the number of calls to keep
+	byIss sync.Map     // maps iss to a []issuerName, which nobody may change
+	count atomic.Int64 // the length of byIss; simultaneous checks can each add one beyond maxCoveredNames
 }
 
 func (c *coveredNames) keep(iss string, all []issuerName) {
-	if c.offered.Add(1) <= maxCoveredNames {
-		c.byIss.Store(iss, all)
+	if c.count.Load() >= maxCoveredNames {
+		return
+	}
+	if _, isKnown := c.byIss.LoadOrStore(iss, all); !isKnown {
+		c.count.Add(1)
 	}
 }
 
