@@ -19,8 +19,8 @@ type firstToken struct {
 	// furtherName is hooks.Verifier.FurtherName. It is set before the first check.
 	furtherName func(*token.Verified) string
 
-	// commonName is the further name of that token and of all later ones, or "" if they have none in common. The
-	// pointer is nil until that token.
+	// commonName is the iss that all tokens so far share and that no setting names, or "" if there is none. The pointer
+	// is nil before the first token.
 	commonName atomic.Pointer[string]
 }
 

@@ -43,8 +43,8 @@ func (g *Guard) Logout(w http.ResponseWriter, r *http.Request) {
 // token. Like LogoutUser, it delays its answer until a newly minted token would be accepted. A token that predates the
 // list ends only its own session, and gets 401.
 //
-// A token that has ended may be a stolen one, so it spares all newer tokens of other sessions, even those that an
-// earlier login has got by refreshing. With Config.Issuer.AuthTime, it spares only later logins.
+// A token that has ended may be a stolen one, so it spares all newer tokens of other sessions, including the
+// refreshed tokens of older sessions. With Config.Issuer.AuthTime, it spares only later logins.
 func (g *Guard) LogoutEverywhere(w http.ResponseWriter, r *http.Request) {
 	g.serve(w, r, true)
 }

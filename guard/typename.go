@@ -1,7 +1,9 @@
 package guard
 
-// typeName makes fmt and log/slog print the name of a Guard in place of its fields, which hold
-// the signing secrets. It is embedded, so that it also covers a copy, and copies no lock.
+// typeName makes fmt and log/slog print the type's name in place of the fields of a Guard.
+// Those fields hold the signing secrets.
+//
+// It is an embedded empty struct, so its methods also apply to a copy of the outer value, and copy no mutex.
 type typeName struct{}
 
 // String hides the secrets from fmt.

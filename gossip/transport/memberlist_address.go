@@ -186,17 +186,18 @@ func (c candidate) isOnEngineBridge() bool { return engineBridge.MatchString(c.i
 //
 //  1. out, if it is usable;
 //  2. the only usable address, even on an engine's bridge;
-//  3. the same two, as if the host had no engine's bridge.
+//  3. steps 1 and 2 again, ignoring the engines' bridges.
 //
 // Otherwise choose fails rather than guess. The table in guard/gossipguard/address_linux_test.go has the result for
 // each kind of machine.
 func choose(found []candidate, out netip.Addr, allow6 bool) (netip.Addr, error) {
 	withoutBridges := slices.DeleteFunc(slices.Clone(found), candidate.isOnEngineBridge)
 	for _, among := range [][]candidate{found, withoutBridges} {
-		switch choices := usable(among, allow6); {
-		case hasAddress(choices, out):
+		choices := usable(among, allow6)
+		if hasAddress(choices, out) {
 			return out, nil
-		case len(choices) == 1:
+		}
+		if len(choices) == 1 {
 			return choices[0].addr, nil
 		}
 	}

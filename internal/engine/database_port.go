@@ -17,7 +17,8 @@ func (d *databaseBackend) withGossip(drivers Drivers) Drivers {
 	open := drivers.OpenMemberlist
 	drivers.OpenMemberlist = func(e Endpoint, options MemberlistOptions) (Memberlist, error) {
 		var failure error
-		for _, options.Gossip = range options.attempts() {
+		for _, attempt := range options.attempts() {
+			options.Gossip = attempt
 			list, err := open(e, options)
 			if err != nil && options.Advertise != "" && !isPortTaken(err) {
 				return nil, err // Another port does not make up for a wrong setting.

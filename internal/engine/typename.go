@@ -1,7 +1,9 @@
 package engine
 
-// typeName makes fmt and log/slog print the name of a Node in place of its fields, which hold
-// the cluster key. It is embedded, so that it also covers a copy, and copies no lock.
+// typeName makes fmt and log/slog print the type's name in place of the fields of a Node.
+// Those fields hold the cluster key.
+//
+// It is an embedded empty struct, so its methods also apply to a copy of the outer value, and copy no mutex.
 type typeName struct{}
 
 // String hides the secrets from fmt.

@@ -220,8 +220,8 @@ func (l Logout) errMayMiss(cause string, rows Table) error {
 	return &problem.Error{
 		Kind: problem.Unstored,
 		Detail: fmt.Sprintf("the logout is stored under the issuer %q, and may end no token, because %s: %q; set "+
-			"guard.Config.Issuer.Issuer to the application's value; if a name is unused, first add it to the API's "+
-			"IssuerAliases if the API has ever had it, and only then delete its row in rescind_settings",
+			"guard.Config.Issuer.Issuer to the application's value; or first add the API's former names to its "+
+			"IssuerAliases, and then delete the rows of unused names in rescind_settings",
 			l.Own.Issuer, cause, rows.names()),
 	}
 }

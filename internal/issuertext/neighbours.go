@@ -65,7 +65,7 @@ func (t Table) RivalsOf(issuer string) (names []string) {
 
 // HarmlessTo implements hooks.Recorded.Harmless for a node with the issuer own.
 //
-// A guard without a name asks only until its first token, whose iss may be any name with its secret.
+// A guard without a name calls this only before its first token, whose iss may be any name that shares its secret.
 // For any other node, the records under the default name are copies from scripts, unless that name has a row. An
 // application that has once run without a name has left that row, and so has a script that ran before the application.
 func (t Table) HarmlessTo(own token.TrustedIssuer) []string {

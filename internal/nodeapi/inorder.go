@@ -12,8 +12,8 @@ type Write func(rescind.Ack) (rescind.Receipt, error)
 // InOrder does one or more writes, and returns their receipts. If one is not stored, InOrder stops and returns only its
 // error. A nil error means that every write is acknowledged as ack asks.
 //
-// Only the last write waits for other nodes, for the reason given at [Store]. Each receipt therefore reports that
-// write's acknowledgements.
+// Normally only the last write waits for other nodes, for the reason given at [Store], and each receipt reports that
+// write's acknowledgements. If another member has stored an earlier write, InOrder repeats that write with ack.
 func InOrder(ack rescind.Ack, writes ...Write) ([]rescind.Receipt, error) {
 	var receipts []rescind.Receipt
 	for _, write := range writes[:len(writes)-1] {

@@ -1,7 +1,9 @@
 package jwks
 
-// typeName makes fmt and log/slog print the name of a Remote in place of its fields, which hold
-// the credentials in its URL. It is embedded, so that it also covers a copy, and copies no lock.
+// typeName makes fmt and log/slog print the type's name in place of the fields of a Remote.
+// Those fields hold the credentials in its URL.
+//
+// It is an embedded empty struct, so its methods also apply to a copy of the outer value, and copy no mutex.
 type typeName struct{}
 
 // String hides the secrets from fmt.

@@ -63,12 +63,15 @@ func onMariaDB(r *report.Result) startSystem {
 			return nil, err
 		}
 		version, err := db.Admin(dialects[server.Kind].version)
+		if err != nil {
+			return nil, err
+		}
 		r.Uses(mariaDBOrMySQL(), version)
 
 		shared := sharedVariables(db.DSN())
 		d := &deployment{f: f, servers: []*fixture.Service{{Process: server.Process()}}}
 		d.nextArgs = func() ([]string, error) { return databaseArgs(f, rescindList, shared, server.Addr, true) }
-		return d, err
+		return d, nil
 	}
 }
 

@@ -199,11 +199,11 @@ func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string
 			return err
 		}
 		at := 1 + i%(len(c.addrs)-1)
-		began := time.Now()
+		asked := time.Now()
 		if err := c.mustPass(ctx, c.addrs[at:at+1], "/hello", raw); err != nil {
 			return err
 		}
-		requests[i] = measure.Millis(time.Since(began))
+		requests[i] = measure.Millis(time.Since(asked))
 
 		others, began := slices.Concat(c.addrs[:at], c.addrs[at+1:]), time.Now()
 		if err := c.mustPass(ctx, c.addrs[at:at+1], c.logoutPath, raw); err != nil {

@@ -115,7 +115,7 @@ func (b *replicasBench) recordDelays(
 	return nil
 }
 
-// soonestArrival returns the shortest time in ms that any logout took to a second replica. The first may be its origin.
+// soonestArrival returns the shortest time in ms until two replicas had a logout. One of them may have made it.
 // If the traffic to a single replica bypasses a simulated network, only this figure shows it.
 func soonestArrival(calls []logoutCall, arrivals [][]time.Time) float64 {
 	soonest := delayTimeout

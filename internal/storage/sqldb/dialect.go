@@ -31,10 +31,12 @@ const (
 
 	// MySQLCommitsAtPrimary is MySQLCommits for a write that must also stay off a former primary. A read-only server
 	// refuses writes by itself, but not those of an account with a right such as SUPER. The write returns ErrReadOnly
-	// there, and without autocommit. Like a query, it also fails while reads and writes reach different servers.
+	// on a read-only server, or if autocommit is off. Like a query, it also fails while reads and writes reach different
+	// servers.
 	//
 	// EXP(1000) raises the error mysqlOverflow. A write that merely skipped itself could enter a binary log of
-	// statements, and a standby would then carry it out. The last part covers a session that only looks like a replay.
+	// statements, and a standby would then carry it out. The final MySQLCommits still applies if mysqlIsReplaying
+	// holds by mistake.
 	MySQLCommitsAtPrimary = `EXP(IF(` + mysqlMayWrite + `, 0, 1000)) > 0 AND ` + MySQLCommits
 	mysqlMayWrite         = `(` + mysqlIsWritable + ` AND ` + MySQLCommits + `) OR ` + mysqlIsReplaying
 	mysqlOverflow         = "1690"

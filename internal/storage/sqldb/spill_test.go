@@ -41,7 +41,7 @@ func TestASpilledPasswordIsNeverQuoted(t *testing.T) {
 
 		// There is no mistake.
 		{"", ofPgx + "app`: hostname resolving error: lookup db: no such host", "lookup db", false},
-		{"postgres://app@server:hunter2@db/app?user=app@server&sslrootcert=/a/b", "lookup db: no such host", "lookup db", false},
+		{"postgres://app@server:hunter2@db/app?user=app@server&sslcert=/a", "lookup db: no such host", "lookup db", false},
 		{"app:hunter2/@x@tcp(db:3306)/app", "lookup db: no such host", "lookup db", false},
 	} {
 		name := rand.Text() // A driver cannot be unregistered.

@@ -145,8 +145,8 @@ func (s *keySearch) draw(ctx context.Context) error {
 
 // rehearse runs a write of the key without a key, and with a condition that keeps it from storing anything.
 //
-// Servers and drivers log a failed statement together with its values. So the rehearsal must be the statement that
-// meets a missing table, primary key or right, or a lock.
+// Servers and drivers log a failed statement together with its values. So a missing table, primary key or right, or a
+// locked table, must fail the rehearsal and not the real write.
 func rehearse(ctx context.Context, db database, write statement, unmetCondition any) error {
 	_, err := db.exec(ctx, write, "", unmetCondition)
 	return err

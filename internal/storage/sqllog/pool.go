@@ -78,8 +78,8 @@ func (p pool) appendInMySQL(ctx context.Context, args []any) (int64, error) {
 		return changed, err
 	}
 
-	// The cluster's row may have refused the append, and accept the next one. The number 1 is free after a compaction
-	// too, but no running replica would read that row.
+	// Either the log is empty, or the key check did not match. appendFirst is only for an empty log. The number 1 is free
+	// after a compaction too, but no running replica would read that row.
 	var first int64
 	if _, err := p.query(ctx, firstRow, nil, []any{&first}, nil); err != nil {
 		return 0, err

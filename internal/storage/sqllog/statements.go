@@ -25,7 +25,7 @@ const (
 
 	// Like a conflict, an append changes no row unless the cluster's row has the given key check.
 
-	appendRow   // id, data, key check; inserts at the highest number plus one, or conflicts; MySQL's needs a row
+	appendRow   // id, data, key check; inserts at the highest number plus one, or conflicts; MySQL skips an empty log
 	appendFirst // like appendRow, but inserts the number 1; only MySQL needs this
 	readRows    // from -> number, id, data; at most one step, in order; the row numbered from has no data
 	firstRow    // -> the lowest number, or 0
