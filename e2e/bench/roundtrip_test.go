@@ -50,11 +50,11 @@ func TestNoWindowBeatsTheNetwork(t *testing.T) {
 	t.Parallel()
 	r := measureAcrossANetwork(t, "propagation --quick --nodes 2 --rounds 1 --duration 300ms --rate 20")
 	limits{
-		"window.gossip.n2.p50_ms": 0.5, "window.gossip.n2.logout_p50_ms": 1,
-		"window.both.n2.p50_ms": 0.5, "window.both.n2.logout_p50_ms": 1,
+		"window.gossip.n2.pooled_p50_ms": 0.5, "window.gossip.n2.logout_p50_ms": 1,
+		"window.both.n2.pooled_p50_ms": 0.5, "window.both.n2.logout_p50_ms": 1,
 
 		// The way to another replica leads through the server, and so does the way back.
-		"window.nats.n2.p50_ms": 1, "window.nats.n2.logout_p50_ms": 2,
+		"window.nats.n2.pooled_p50_ms": 1, "window.nats.n2.logout_p50_ms": 2,
 	}.expect(t, r)
 }
 

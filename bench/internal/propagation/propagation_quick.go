@@ -140,7 +140,7 @@ func (p *localBench) showReplicas(all []*deployment) error {
 
 	p.r.Table(p.replicasTable(measured))
 	medians := report.Grid{Prefix: "*"}
-	medians.Columns = []report.Label{{"median", "p50_ms"}, {"logout's answer", "logout_p50_ms"}}
+	medians.Columns = []report.Label{{"median", "pooled_p50_ms"}, {"logout's answer", "logout_p50_ms"}}
 	for _, d := range measured {
 		medians.Row(d.Name, d.Prefix)
 	}
@@ -178,6 +178,7 @@ func (p *localBench) replicasTable(measured []*deployment) report.Table {
 		p.r.Better[d.Prefix+"next_passed"] = report.Lower
 
 		last := d.thief.Windows(d.trials) // A cluster's figures leave out the replica that has got the logout.
+		p.r.Set(d.Prefix+"pooled_p50_ms", P50.Of(last)[0])
 		table.Row(d.Name, P50.Text(last), P99.Text(last), Max.Text(last), logout, report.Number(passed)+" %")
 	}
 	return table
