@@ -144,14 +144,14 @@ func (p *connections) connect(ctx context.Context, limit time.Duration) (*sql.Co
 	conn, err := p.db.Conn(ctx)
 	p.connectedSlowly.Store(time.Since(began) > slowConnect)
 	switch {
-	case err != nil && spillOf(p.db) == sureSpill:
+	case err != nil && spillOf(p.db, err) == sureSpill:
 		return nil, errBadURL
 	case ctx.Err() != nil:
 		if err == nil {
 			_ = conn.Close() // This only returns the connection to the pool.
 		}
 		return nil, p.noConnection()
-	case err != nil && spillOf(p.db) == possibleSpill:
+	case err != nil && spillOf(p.db, err) == possibleSpill:
 		return nil, withoutDriverText(classifyLogin(err))
 	case err != nil:
 		return nil, classifyLogin(err)

@@ -130,8 +130,8 @@ var (
 		`remote error: tls: (.*certificate|protocol version|handshake failure)`)
 	credentials = regexp.MustCompile(`(?s)://.*@|password=.*|database=\S*@\S*`)
 
-	// spilledPassword matches a host's name with an @, and a database's name that ends like a URL; see spill.
-	spilledPassword = regexp.MustCompile("lookup \\S*@|database=[^`]*@[^`]*[:/]")
+	// spilledIntoHost matches the look-up of a name with an @, which no host has; see spill.
+	spilledIntoHost = regexp.MustCompile(`lookup \S*@`)
 )
 
 // classify returns the cause of a driver's error, followed by its text. The result does not wrap the driver's error,
@@ -142,7 +142,7 @@ func classify(err error) error {
 	}
 	text, code := err.Error(), codeOf(err)
 	isUnparsable := code == "" && unparsable.MatchString(text)
-	if isUnparsable || spilledPassword.MatchString(text) {
+	if isUnparsable || spilledIntoHost.MatchString(text) {
 		return errBadURL // The text quotes the URL, and a malformed URL does not show where its password ends.
 	}
 	text = safeText(err)

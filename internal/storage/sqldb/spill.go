@@ -37,14 +37,30 @@ var (
 
 	// anyAddress is like strayAddress, but also matches in a parameter's value, which a password can imitate.
 	anyAddress = regexp.MustCompile(`@[^@?=&]*[:/]`)
+
+	// spilledIntoDatabase matches an error of pgx in which the database's name ends like a URL.
+	spilledIntoDatabase = regexp.MustCompile("database=[^`]*@[^`]*[:/]")
 )
 
-// spillOf judges the URL of db. It returns noSpill for an unknown driver, because a missing field does not read as a
-// URL.
-func spillOf(db *sql.DB) spill {
+// spillOf judges the URL of db, whose connection has failed with err. If the driver does not show its URL, spillOf has
+// only the error's text to go by.
+func spillOf(db *sql.DB, err error) spill {
+	url, login := urlOf(db)
+	switch {
+	case url.Kind() == reflect.String && url.String() != "":
+		return spillIn(url.String(), login)
+	case spilledIntoDatabase.MatchString(err.Error()):
+		return sureSpill
+	}
+	return noSpill
+}
+
+// urlOf returns the field in which the driver of db keeps its URL, and the pattern by which that driver reads a login.
+// The field is invalid for an unknown driver.
+func urlOf(db *sql.DB) (url reflect.Value, login *regexp.Regexp) {
 	connector := reflect.ValueOf(db).Elem().FieldByName("connector")
 	if plain := findStruct[driver.Connector](connector, "database/sql", maxWrappers); plain.IsValid() {
-		return spillIn(fieldOf(plain, "dsn").String(), loginOfNetURL) // sql.Open keeps the URL here for lib/pq.
+		return fieldOf(plain, "dsn"), loginOfNetURL // sql.Open keeps the URL here for lib/pq.
 	}
 
 	pgx := findStruct[driver.Connector](connector, "github.com/jackc/pgx/v5/stdlib", maxWrappers)
@@ -52,9 +68,9 @@ func spillOf(db *sql.DB) spill {
 		pgx = pool
 	}
 	if settings := fieldOf(pgx, "ConnConfig"); settings.IsValid() {
-		return spillIn(fieldOf(settings, "connString").String(), loginOfPgx)
+		return fieldOf(settings, "connString"), loginOfPgx
 	}
-	return spillIn(fieldOf(pgx, "name").String(), loginOfPgx)
+	return fieldOf(pgx, "name"), loginOfPgx
 }
 
 // spillIn judges a URL whose driver reads the login as the given pattern does.

@@ -42,6 +42,8 @@ func TestASpilledPasswordIsNeverQuoted(t *testing.T) {
 		// There is no mistake.
 		{"", ofPgx + "app`: hostname resolving error: lookup db: no such host", "lookup db", false},
 		{"postgres://app@server:hunter2@db/app?user=app@server&sslcert=/a", "lookup db: no such host", "lookup db", false},
+		{"postgres://app:hunter2@db/d%40b%2F1", ofPgx + "d@b/1`: connection refused", "connection refused", false},
+		{"host=db password=hunter2 dbname=d@b/1", ofPgx + "d@b/1`: connection refused", "connection refused", false},
 		{"app:hunter2/@x@tcp(db:3306)/app", "lookup db: no such host", "lookup db", false},
 	} {
 		name := rand.Text() // A driver cannot be unregistered.
