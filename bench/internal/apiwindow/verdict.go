@@ -122,7 +122,8 @@ func (f facts) adviseOnEndless() string {
 		return "Look for a replica or worker that misses logouts or has a cache, " +
 			"or for a concurrent request that restores the session"
 	}
-	return "Make the logout end the thief's copy on the server, or raise --time-out to see whether a cache expires later"
+	return "Make the logout end the thief's copy on the server, so that no concurrent request can restore it, " +
+		"or raise --time-out to see whether a cache expires later"
 }
 
 // hasEarlyGain reports whether a refresh before the logout has given the thief access for longer.

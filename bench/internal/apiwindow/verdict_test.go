@@ -14,7 +14,7 @@ func TestTheVerdict(t *testing.T) {
 		covers   = "This covers only GET /me: other routes were not tested, and rare faults are not excluded"
 		checked  = "The run checked only GET /me"
 		nextRun  = "Next, run again with --check at other routes that serve data"
-		endIt    = "Make the logout end the thief's copy on the server, " +
+		endIt    = "Make the logout end the thief's copy on the server, so that no concurrent request can restore it, " +
 			"or raise --time-out to see whether a cache expires later"
 		endAll  = "Make the logout end the whole session, with its newer "
 		lookFor = "Look for a replica or worker that misses logouts or has a cache, " +
