@@ -44,6 +44,8 @@
 //
 //	serve a readiness probe                          Ready
 //	reach the list of revocations                    Node
+//	print the guard without its secrets              String
+//	do the same for %#v                              GoString
 //	shut down, before you close the database         Close
 //
 // # Related packages
