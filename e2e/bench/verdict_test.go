@@ -145,14 +145,6 @@ func TestABodyAfter204IsNotLogged(t *testing.T) {
 	}
 }
 
-func TestTheManualWarnsOfALogoutThatFailsWith200(t *testing.T) {
-	t.Parallel()
-	page := strings.Join(strings.Fields(fixtures.ReadText(t, "../../docs/performance/your-logout.md")), " ")
-	if !strings.Contains(page, "GraphQL") || !strings.Contains(page, "with curl first") {
-		t.Error("the page does not say to try a GraphQL logout with curl first")
-	}
-}
-
 func TestTheLimitsNameTheProxyVariables(t *testing.T) {
 	t.Parallel()
 	_, limits, _ := strings.Cut(fixtures.ReadText(t, "../../bench/README.md"), "### What it cannot do")

@@ -184,7 +184,8 @@ func Redact(flag, value string) string {
 		if value != defaultLoginBody && !strings.HasPrefix(value, "@") {
 			return hidden
 		}
-	case "admin-token-file", "signing-key-file", "tokens-file", "ca-file": // A run that ignores the flag records it too.
+	case "admin-token-file", "signing-key-file", "tokens-file", "ca-file":
+		// A value that names no file may be the secret itself.
 		if _, err := os.Stat(value); err != nil && value != "" {
 			return hidden
 		}

@@ -103,7 +103,7 @@ func (c *Client) CheckCaveat() string {
 }
 
 // RefreshCaveat returns a clause for the verdict if the login returns what may be a refresh token, and
-// --refresh is absent. Otherwise it returns "".
+// --refresh does not get it. Otherwise it returns "".
 func (c *Client) RefreshCaveat() string {
 	switch untried, isNamed := c.untriedRefresh(); {
 	case untried == "":
@@ -119,10 +119,13 @@ func (c *Client) RefreshCaveat() string {
 // hidden from scripts may be one under any name, if it comes beside a bearer token or has a path of its own.
 func (c *Client) untriedRefresh() (where string, isNamed bool) {
 	s := c.survey.Load()
-	if s == nil || c.HasRefresh() {
+	if s == nil {
 		return "", false
 	}
 	t := s.token
+	if c.HasRefresh() {
+		return listPlaces(c.secretsBesideRefresh(t)), false
+	}
 	if p, exists := t.namedRefreshToken(); exists {
 		return p.String(), true
 	}
@@ -133,6 +136,19 @@ func (c *Client) untriedRefresh() (where string, isNamed bool) {
 		}
 	}
 	return "", false
+}
+
+// secretsBesideRefresh returns the login's other secrets, if --refresh gets the token itself and none of them.
+func (c *Client) secretsBesideRefresh(t Token) []field {
+	sent := c.refresh.holes()
+	for _, h := range c.refreshHeaders {
+		sent = slices.Concat(sent, h.value.holes)
+	}
+	getsToken := c.RenewsItself() || slices.Contains(sent, theToken)
+	if !getsToken || slices.ContainsFunc(t.secrets, func(f field) bool { return slices.Contains(sent, f.place) }) {
+		return nil
+	}
+	return t.secrets
 }
 
 // namedRefreshToken returns the place of another value of the login whose name says that it is a refresh token.

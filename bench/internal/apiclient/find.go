@@ -109,3 +109,17 @@ func credentialsAmong(fields []field) (credentials []field) {
 	}
 	return credentials
 }
+
+// shortestSecret is the length from which a value under any name may be a refresh token.
+const shortestSecret = 16
+
+// secretsAmong returns the fields besides the token that may be refresh tokens. It omits cookies, which --refresh gets.
+func (t Token) secretsAmong(fields []field) []field {
+	return slices.DeleteFunc(slices.Clone(fields), func(f field) bool {
+		_, isCredential := findField(t.credentials, f.place)
+		isLong := f.kind == inJSON && len(f.value) >= shortestSecret && !strings.Contains(f.value, "@")
+		mayBeOpaque := (isLong || refreshName.MatchString(f.name)) && isOneWord(f.value)
+		isSecret := isCredential || (mayBeOpaque && !harmlessName.MatchString(f.name))
+		return !isSecret || f.kind == inCookie || f.value == t.value
+	})
+}

@@ -123,6 +123,9 @@ func (c *Client) tokenIn(a Answer, visitor Token) (Token, error) {
 		fields:      c.neededAmong(fields),
 		credentials: credentialsAmong(fields),
 	}
+	if c.HasRefresh() {
+		t.secrets = t.secretsAmong(fields)
+	}
 	for _, f := range found {
 		to := bearer
 		if f.kind == inCookie {

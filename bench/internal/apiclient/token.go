@@ -22,6 +22,7 @@ type Token struct {
 
 	fields      []field // These are the values for placeholders. The first at a place counts.
 	credentials []field // These values of the login's answer may be tokens.
+	secrets     []field // With --refresh, these values of that answer may be refresh tokens, whatever their names.
 	isMadeUp    bool    // The probe has no login, so every placeholder gets a made-up value.
 
 	omittedHeader string // The probe leaves out the --header of this name.

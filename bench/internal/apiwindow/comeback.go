@@ -25,7 +25,7 @@ func (t *Thief) renews(ctx context.Context, token apiclient.Token, user int) (bo
 		renews, err := t.client.Renews(ctx, at, token, tries)
 		if err != nil {
 			// The cause is not wrapped, because the run would then only leave this trial out.
-			return false, fmt.Errorf("after a logout, the refresh token gets no verdict: %v", err)
+			return false, fmt.Errorf("after a logout, the refresh gets no verdict: %v", err)
 		}
 		if renews {
 			return true, nil
@@ -48,7 +48,7 @@ func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 	if err != nil && !errors.Is(err, apiclient.ErrNoSuchUser) {
 		return err
 	}
-	if t.client.FileTokens() == 0 { // A file's token is still unused, but a login may work only once for each user.
+	if t.client.FileTokens() == 0 { // A user may be able to log in only once, but a file's token can serve again.
 		t.users++
 	}
 	for _, token := range []apiclient.Token{t.first, t.last} {
@@ -69,7 +69,7 @@ func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 			return err
 		}
 	}
-	if !t.client.MaySpan() {
+	if !t.client.MaySpan() || (t.early != nil && hasFailed(*t.early)) {
 		return nil
 	}
 	return t.spanLogouts(ctx, trials)

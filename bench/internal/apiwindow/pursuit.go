@@ -3,6 +3,7 @@ package apiwindow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -24,6 +25,8 @@ const (
 	// maxUnreachable is how long a replica may give no verdict after the timeout, before the trial fails.
 	maxUnreachable = time.Second
 )
+
+var errWorkedUntilExpiry = errors.New("the token still worked when it expired")
 
 // pursuit follows one token from its logout until every replica refuses it.
 type pursuit struct {
@@ -114,8 +117,8 @@ func (p *pursuit) checkExpiry(trial Trial) error {
 	for _, expiry := range []time.Time{p.token.FirstExpiry(), p.token.Expiry()} {
 		life := expiry.Sub(p.began)
 		if life > clockSkew && trial.Window() >= life-clockSkew {
-			return fmt.Errorf("the token still worked when it expired, %v after its logout, so the logout has not "+
-				"ended it by then; use tokens that live longer than --time-out", life.Round(time.Millisecond))
+			return fmt.Errorf("%w, %v after its logout, so the logout has not ended it by then; "+
+				"use tokens that live longer than --time-out", errWorkedUntilExpiry, life.Round(time.Millisecond))
 		}
 	}
 	return nil

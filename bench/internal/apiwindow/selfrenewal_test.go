@@ -15,6 +15,7 @@ import (
 type selfRenewingAPI struct {
 	renewsDead bool   // The route /renew ignores logouts.
 	alsoGives  string // The login sets this cookie too.
+	alsoSays   string // If it is set, the login answers in JSON, with these members too.
 	refusal    int    // If it is set, /renew answers a request without a token with this status.
 
 	tokens apitest.API
@@ -26,6 +27,10 @@ func (a *selfRenewingAPI) tokenOf(r *http.Request) string {
 
 func (a *selfRenewingAPI) issue(w http.ResponseWriter, _ *http.Request) {
 	apitest.SetCookies(w, a.alsoGives)
+	if a.alsoSays != "" {
+		fmt.Fprintf(w, `{"token":%q,%s}`, a.tokens.Issue(), a.alsoSays)
+		return
+	}
 	fmt.Fprint(w, a.tokens.Issue())
 }
 
@@ -71,6 +76,35 @@ func TestATokenThatRenewsItself(t *testing.T) {
 				expectText(t, r.Text(), want, "POST /renew with the token itself")
 			})
 		}
+	}
+}
+
+func TestTheVerdictNamesSecretsBesideATokenThatRenewsItself(t *testing.T) {
+	const (
+		keep     = `"keep":"0123456789abcdef"`
+		harmless = `"expires_in":60,"expires_at":"2030-01-01T00:00:00Z","token_type":"Bearer",` +
+			`"user":{"name":"Ada King of Lovelace","email":"lovelace@example.com"}`
+	)
+	for _, test := range []struct{ says, body, header, untried string }{
+		{says: `"renewal":"short"`, untried: "json:renewal"},
+		{says: keep + `,"sid":"short",` + harmless, untried: "json:keep, json:sid"},
+		{says: keep, header: "Authorization: Bearer {token}", untried: "json:keep"},
+		{says: keep, body: " r={json:keep}"},
+		{says: harmless},
+	} {
+		inVirtualTime(t, fmt.Sprint(test), func(t *testing.T) {
+			d := (&selfRenewingAPI{alsoSays: test.says}).serve(t)
+			d.Refresh += test.body
+			if test.header != "" {
+				d.RefreshHeaders = []string{test.header}
+			}
+			verdict := mustMeasure(t, d, oneLogout).Conclusion
+			if test.untried != "" {
+				expectText(t, verdict, "a refresh token ("+test.untried+") was not tried", "with a placeholder")
+			} else if strings.Contains(verdict, "not tried") {
+				t.Error(verdict)
+			}
+		})
 	}
 }
 

@@ -15,14 +15,15 @@ import (
 const maxRows = 8
 
 // Show reports the thief's trials, of which there must be at least one. It returns the verdict as an error if the
-// thief has kept access. A spanned logout joins the trials only if its token has lived longer than theirs.
+// thief has kept access. A spanned logout joins the trials only if its token was never refused, or has outlived the
+// logout's answer. If one of theirs has outlived it too, the window must be over twice their longest.
 func (t *Thief) Show(r *report.Result, trials Trials) error {
-	revivals := t.revivals(trials)
-	trials = slices.Concat(trials, revivals)
+	undone := t.undoneLogouts(trials)
+	trials = slices.Concat(trials, undone)
 	t.showFigures(r, trials)
 
 	f := t.factsOf(trials)
-	f.revivals = revivals
+	f.undone = undone
 	text, hasFailed := f.verdict()
 	if hasFailed {
 		return r.Fail(errors.New(text))
@@ -47,6 +48,7 @@ func (t *Thief) factsOf(trials Trials) facts {
 		revival:       t.revival,
 		early:         t.early,
 		lacksSpanned:  len(t.spanned) == 0,
+		spanFailed:    t.spanFailure != nil,
 		checkCaveat:   t.client.CheckCaveat(),
 		refreshCaveat: t.client.RefreshCaveat(),
 	}
@@ -256,6 +258,14 @@ func (t *Thief) ShowDoubts(r *report.Result) {
 	if len(t.failed) > 0 {
 		failed := count(len(t.failed), "failed logout")
 		r.Doubt(fmt.Sprintf("The figures leave out %s. The first: %v.", failed, t.failed[0]))
+	}
+	if len(t.spanRefusals) > 0 {
+		refused := count(len(t.spanRefusals), "logout")
+		r.Notef("The API refused or did not answer %s that a request spanned. The first: %v.",
+			refused, t.spanRefusals[0])
+	}
+	if t.spanFailure != nil {
+		r.Notef("The logouts that a request spans ended early: %v.", t.spanFailure)
 	}
 	if t.exhausted != nil {
 		r.Notef("The run ended early, because the accounts or tokens ran out (%v).", t.exhausted)

@@ -15,18 +15,19 @@ import (
 )
 
 const (
-	// minSpanned gives each head start of [apiclient.Client.LogOutDuringCheck] one attempt.
+	// minSpanned gives each kind of head start in [apiclient.Client.LogOutDuringCheck] one attempt.
 	minSpanned = 3
 
-	// Spanned logouts get one in this many parts of the time, and of the tokens of --tokens-file.
+	// spannedShare gives spanned logouts a fifth of the whole time, and a fifth of --tokens-file.
 	spannedShare = 5
 )
 
 var errRestOfFile = errors.New("the rest of --tokens-file is for logouts that a request spans")
 
-// spanLogouts makes spanned logouts at the pace of the run, until one of them leaves its token alive.
+// spanLogouts makes spanned logouts at the pace of the run, until one of them leaves its token alive. A request that
+// fails ends them too, but is no error, because the run's measurement is complete.
 func (t *Thief) spanLogouts(ctx context.Context, run Trials) error {
-	began := time.Now()
+	began := time.Now().Add(t.pace) // The run's last login has only just been made.
 	duration := t.pace * time.Duration(len(run)) / (spannedShare - 1)
 
 	for attempt := 0; attempt < minSpanned || time.Since(began) < duration; attempt++ {
@@ -34,8 +35,11 @@ func (t *Thief) spanLogouts(ctx context.Context, run Trials) error {
 		switch err := t.spanLogout(ctx, attempt); {
 		case errors.Is(err, apiclient.ErrNoSuchUser):
 			return nil
-		case err != nil:
+		case errors.Is(err, errWorkedUntilExpiry):
 			return fmt.Errorf("log out while a request is under way: %w", err)
+		case err != nil:
+			t.spanFailure = err
+			return ctx.Err()
 		case slices.ContainsFunc(t.spanned, Trial.IsNeverRefused):
 			return nil
 		}
@@ -43,25 +47,28 @@ func (t *Thief) spanLogouts(ctx context.Context, run Trials) error {
 	return nil
 }
 
-// spanLogout makes one spanned logout, and records its trial unless the API has refused that logout.
+// spanLogout makes one spanned logout, and records its trial if the token has worked and the API has taken the logout.
 func (t *Thief) spanLogout(ctx context.Context, attempt int) error {
 	t.users++
-	token, err := t.steal(ctx, t.users, false)
+	token, err := t.tokenToSpan(ctx, attempt)
 	if errors.Is(err, apiclient.ErrNoSuchUser) && t.client.FileTokens() == 0 { // An account can log in again.
 		t.users = 1
-		token, err = t.steal(ctx, t.users, false)
+		token, err = t.tokenToSpan(ctx, attempt)
 	}
 	if err != nil {
 		return err
 	}
 
 	at := t.replicaOf(t.users)
-	logout, refusal := t.client.LogOutDuringCheck(ctx, t.client.Replicas[at], token, attempt)
-	if refusal != nil { // The check may have outdated a CSRF value. The user then knows that the logout has failed.
+	logout, err := t.client.LogOutDuringCheck(ctx, t.client.Replicas[at], token, attempt)
+	if err != nil {
+		if !errors.Is(err, apiclient.ErrNeverPassed) { // The check may have outdated a CSRF value, or held a lock.
+			t.spanRefusals = append(t.spanRefusals, err)
+		}
 		return ctx.Err()
 	}
 
-	// The pursuit begins only now, because a refusal during the spanning request would not have to last.
+	// The checks begin only after the spanning request, because until it ends, it can restore a refused token.
 	p := &pursuit{thief: t, token: token, isWary: true, began: logout.Sent}
 	p.sendLogout = func(context.Context, *apiclient.Replica) (apiclient.Answer, error) { return logout, nil }
 	trial, err := p.run(ctx, at)
@@ -75,15 +82,24 @@ func (t *Thief) spanLogout(ctx context.Context, attempt int) error {
 	return p.checkExpiry(trial)
 }
 
+// tokenToSpan returns a token of the latest user. No check has used it, if the spanning one is to be its first.
+func (t *Thief) tokenToSpan(ctx context.Context, attempt int) (apiclient.Token, error) {
+	if !apiclient.SpansFirstCheck(attempt) {
+		return t.steal(ctx, t.users, false)
+	}
+	token, _, err := t.client.LogIn(ctx, t.client.Replicas[t.replicaOf(t.users)], t.users)
+	return token, err
+}
+
 // needsRestOfFile reports whether the remaining tokens of --tokens-file are those for the spanned logouts.
 func (t *Thief) needsRestOfFile() bool {
 	reserved := t.client.FileTokens() / spannedShare
 	return reserved > 0 && t.users >= t.client.FileTokens()-reserved && t.client.MaySpan()
 }
 
-// revivals returns the spanned trials whose token has lived longer than the run explains. A logout that waits for a
-// check can double a window, because each window includes a check.
-func (t *Thief) revivals(run Trials) Trials {
+// undoneLogouts returns the spanned trials whose token has lived longer than the run explains. A logout that waits for
+// a check can double a window, because each window includes a check.
+func (t *Thief) undoneLogouts(run Trials) Trials {
 	explained := time.Duration(0)
 	if slices.ContainsFunc(run, Trial.hasOutlivedAnswer) {
 		explained = 2 * run.longestWindow()

@@ -87,6 +87,7 @@ func TestARequestThatSavesALoggedOutSession(t *testing.T) {
 		"a usual check":           {saves: 5 * ms},
 		"a quick check":           {saves: ms / 5, deletes: ms / 10},
 		"a check that reads late": {reads: 10 * ms, saves: 20 * ms},
+		"a check that reads last": {reads: 30 * ms, saves: 5 * ms},
 		"a logout that redirects": {saves: 5 * ms, redirects: true},
 	} {
 		for urls := 1; urls <= 2; urls++ {
@@ -95,12 +96,16 @@ func TestARequestThatSavesALoggedOutSession(t *testing.T) {
 					reads: site.reads, saves: site.saves, deletes: site.deletes, redirects: site.redirects,
 				}
 				r := expectLivesOn(t, faulty.serve(t, urls))
-				expectText(t, r.Conclusion, isUndone, "1 logout ended the token", "still worked 300ms later",
-					"probably saved the session again")
+				expectText(t, r.Conclusion, isUndone, "1 ordinary logout had worked", "still worked 300ms after",
+					"probably saved or cached the session again")
 
 				faulty.onlyUpdates = true
 				r = mustMeasure(t, faulty.serve(t, urls), oneLogout)
-				expectText(t, r.Text(), "a request spanned 3 logouts", "never accepted after its logout's answer")
+				spanned := "a request spanned 3 logouts"
+				if site.reads > ms { // The logout overtakes a token's first check, so that attempt proves nothing.
+					spanned = "a request spanned 2 logouts"
+				}
+				expectText(t, r.Text(), spanned, "never accepted after its logout's answer")
 				expectFigure(t, r, "api.next_passed", 0, 0)
 			})
 		}
@@ -127,14 +132,25 @@ func TestSpannedLogoutsAfterTheLastUser(t *testing.T) {
 		d := (&rollingSite{saves: 5 * ms, accounts: 2}).serve(t, 2)
 		d.LoginBody = "n={n}"
 		r, _ := measureAPI(t, d, tenLogouts)
-		expectText(t, r.Conclusion, isUndone, "2 logouts ended the token")
+		expectText(t, r.Conclusion, isUndone, "2 ordinary logouts")
 	})
 	inVirtualTime(t, "get a fifth of a file", func(t *testing.T) {
 		r, _ := measureAPI(t, serveWithFile(t, &rollingSite{saves: 5 * ms}, 5), tenLogouts)
-		expectText(t, r.Conclusion, isUndone, "4 logouts ended the token")
+		expectText(t, r.Conclusion, isUndone, "4 ordinary logouts")
 
 		r = mustMeasure(t, serveWithFile(t, &rollingSite{onlyUpdates: true}, 10), tenLogouts)
 		expectText(t, r.Text(), "median of 8 logouts", "a request spanned 2 logouts", "the rest of --tokens-file")
+	})
+	inVirtualTime(t, "end at a stale token", func(t *testing.T) {
+		site := &rollingSite{onlyUpdates: true}
+		d := serveWithFile(t, site, 10)
+		tokens, err := os.ReadFile(d.TokensFile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		site.sessions.Delete(strings.Fields(string(tokens))[9])
+		r := mustMeasure(t, d, tenLogouts)
+		expectText(t, r.Text(), "a request spanned 1 logout", "ended early: --check", "was not fully tried")
 	})
 	inVirtualTime(t, "are missed with a short file", func(t *testing.T) {
 		r := mustMeasure(t, serveWithFile(t, &rollingSite{saves: 5 * ms}, 2), tenLogouts)
@@ -156,6 +172,78 @@ func TestSpannedLogoutsKeepThePaceAndTakeNewUsers(t *testing.T) {
 
 		r := mustMeasure(t, apitest.Serve(t, replica, replica), Schedule{Rate: 2, Duration: 10 * time.Second})
 		expectText(t, r.Text(), "median of 20 logouts", "a request spanned 6 logouts")
+	})
+}
+
+func TestAFailureAmongSpannedLogoutsKeepsTheMeasurement(t *testing.T) {
+	for allowed, want := range map[int]string{2: isUntried, 3: "spans the logout was not fully tried"} {
+		inVirtualTime(t, fmt.Sprint(allowed, " logins"), func(t *testing.T) {
+			replica := new(apitest.API).Replica(0)
+			var logins []time.Time
+			limited := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				logins = append(logins, time.Now())
+				if len(logins) > allowed {
+					w.WriteHeader(http.StatusTooManyRequests)
+					return
+				}
+				replica.ServeHTTP(w, r)
+			})
+			r := mustMeasure(t, apitest.Serve(t, apitest.With(replica, "/login", limited)), oneLogout)
+
+			expectText(t, r.Conclusion, "was never accepted", want)
+			expectText(t, r.Text(), "ended early: --login", "answers 429")
+			if pause := logins[2].Sub(logins[1]); pause < time.Second/time.Duration(oneLogout.Rate) {
+				t.Errorf("the first spanned login came %v after the control", pause)
+			}
+		})
+	}
+}
+
+func logoutThatClears(cache *sync.Map, api *apitest.API) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		api.EndBearer(w, r)
+		cache.Delete(apitest.BearerOf(r))
+	}
+}
+
+func TestAFirstCheckThatFillsACacheAfterTheLogout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := new(apitest.API)
+		var cache sync.Map
+		logout := logoutThatClears(&cache, api)
+		site := apitest.Routes(api.Replica(0).ServeHTTP, logout, func(_ http.ResponseWriter, r *http.Request) bool {
+			token := apitest.BearerOf(r)
+			_, passes := cache.Load(token)
+			if !passes && api.IsLive(token) {
+				time.Sleep(5 * ms)
+				cache.Store(token, true)
+				return true
+			}
+			return passes
+		})
+		expectText(t, expectLivesOn(t, apitest.Serve(t, site)).Conclusion, isUndone)
+	})
+}
+
+func TestNoLogoutIsSpannedOnceAThiefKeepsAccess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := new(apitest.API)
+		replica := api.Replica(0)
+		renew := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !api.IsLive(apitest.BearerOf(r)) {
+				w.WriteHeader(http.StatusUnauthorized)
+				return
+			}
+			fmt.Fprint(w, api.Issue())
+		})
+		d := apitest.Serve(t, apitest.With(replica, "/renew", renew))
+		d.Refresh = "POST /renew"
+		_, err := measureOnce(t, d)
+
+		expectText(t, fmt.Sprint(err), "keeps access", "--refresh refuse all of its tokens")
+		if api.Logouts() != 2 {
+			t.Errorf("the run has made %d logouts", api.Logouts())
+		}
 	})
 }
 
@@ -185,10 +273,7 @@ func TestASessionThatComesBackForAWhileHasAWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := new(apitest.API)
 		var cache sync.Map
-		logout := func(w http.ResponseWriter, r *http.Request) {
-			api.EndBearer(w, r)
-			cache.Delete(apitest.BearerOf(r))
-		}
+		logout := logoutThatClears(&cache, api)
 		site := apitest.Routes(api.Replica(0).ServeHTTP, logout, func(_ http.ResponseWriter, r *http.Request) bool {
 			token := apitest.BearerOf(r)
 			if api.IsLive(token) {
@@ -272,6 +357,9 @@ func TestASpanningRequestRaisesNoFalseAlarm(t *testing.T) {
 			site := &rotatingSite{acceptsOutdated: true, staleStatus: staleStatus}
 			r := mustMeasure(t, site.serve(t), oneLogout)
 			expectText(t, r.Conclusion, "was never accepted")
+			if staleStatus != 0 {
+				expectText(t, r.Text(), "The API refused or did not answer", fmt.Sprint("answers ", staleStatus))
+			}
 			expectWindow(t, r, 0, 0)
 		})
 	}

@@ -61,6 +61,9 @@ type Thief struct {
 	early   *Trial          // Confirm sets this trial, in which the thief has refreshed before the logout.
 	spanned Trials          // Confirm sets these trials, in each of which a request has spanned the logout.
 
+	spanRefusals []error // The API has refused these spanned logouts, or has not answered them.
+	spanFailure  error   // This error has ended the spanned logouts early.
+
 	mu           sync.Mutex // mu guards the fields below during Run.
 	trials       Trials
 	last         apiclient.Token   // This is the token of the latest finished trial.

@@ -34,8 +34,9 @@ type facts struct {
 	revival error  // This error is nil unless a logged-out token has passed at the end of the run.
 	early   *Trial // This trial is nil unless the thief has refreshed before one more logout.
 
-	revivals     Trials // These are the last of the trials. See [Thief.revivals].
+	undone       Trials // These are the last of the trials. See [Thief.undoneLogouts].
 	lacksSpanned bool   // No request has spanned a logout.
+	spanFailed   bool   // An error has ended the spanned logouts early.
 
 	checkCaveat, refreshCaveat string // Each names a token that was not tried, or is empty.
 }
@@ -53,11 +54,12 @@ func (f facts) verdict() (text string, hasFailed bool) {
 		result = f.revival.Error()
 		next = "Look for a worker that misses or forgets logouts, a login that revives old tokens, " +
 			"or a rate limit that caused the earlier refusals"
-	case f.revivals.count(Trial.IsNeverRefused) > 0:
-		result = fmt.Sprintf("a request that is under way can undo the logout: %s ended the token, "+
-			"but after one that a request spanned, it still worked %v later%s",
-			count(len(f.trials)-1, "logout"), f.timeout, f.describeWay())
-		next = "That request has probably saved the session again, so let it update only a session that still exists"
+	case f.undone.count(Trial.IsNeverRefused) > 0:
+		result = fmt.Sprintf("a request that is under way can undo the logout: the token still worked %v after "+
+			"a logout that a request spanned, although %s had worked%s",
+			f.timeout, count(len(f.trials)-len(f.undone), "ordinary logout"), f.describeWay())
+		next = "That request has probably saved or cached the session again, " +
+			"so let it update only a session that still exists"
 	case f.trials.count(Trial.IsNeverRefused) > 0:
 		result = f.describeEndless() + f.describeWay()
 		next = f.adviseOnEndless()
@@ -72,6 +74,9 @@ func (f facts) verdict() (text string, hasFailed bool) {
 	case f.early != nil && f.early.Renewed:
 		result = keepsAccess + "after the logout, that thief refreshed again and got a working token"
 		next = "Make the logout end the whole session, with its newer refresh tokens"
+		if f.renewsItself {
+			next = "Make the logout end the whole session, and --refresh refuse all of its tokens"
+		}
 	case f.early != nil && f.early.IsNeverRefused():
 		result = keepsAccess + fmt.Sprintf("that thief's new access token still worked %v after the logout", f.timeout)
 		next = "Make the logout end the whole session, with its newer access tokens"
@@ -103,7 +108,10 @@ func (f facts) describeEndless() string {
 			f.trials.endlessReplicas(), f.replicas, f.worstReplica)
 	}
 
-	if f.trials.count(Trial.isRenewed) > 0 {
+	switch renewed := f.trials.count(Trial.isRenewed); {
+	case renewed > 0 && f.renewsItself:
+		outcome += ", and the logged-out token still renews itself"
+	case renewed > 0:
 		outcome += ", and the refresh token outlives the logout too"
 	}
 	return outcome
@@ -141,8 +149,8 @@ func (f facts) describeWindow() string {
 	if way := f.trials.otherWay(); way != "" {
 		text += "; the thief got in with " + way
 	}
-	if len(f.revivals) > 0 {
-		window := report.Number(measure.Millis(f.revivals.longestWindow()))
+	if len(f.undone) > 0 {
+		window := report.Number(measure.Millis(f.undone.longestWindow()))
 		text += fmt.Sprintf("; after a logout that a request spanned, the token still worked for %s ms", window)
 	}
 	switch {
@@ -161,10 +169,13 @@ func (f facts) describeWindow() string {
 
 func (f facts) coverage(hasFailed bool) string {
 	text := "This covers only " + f.check + ": other routes were not tested, and rare faults are not excluded"
-	if hasFailed {
+	switch {
+	case hasFailed:
 		text = "The run checked only " + f.check
-	} else if f.lacksSpanned {
+	case f.lacksSpanned:
 		text += "; a request that spans the logout was not tried"
+	case f.spanFailed:
+		text += "; a request that spans the logout was not fully tried"
 	}
 	for _, caveat := range []string{f.checkCaveat, f.refreshCaveat} {
 		if caveat != "" {
@@ -196,7 +207,10 @@ func (f facts) adviseOnGaps() string {
 			tooFew, duration, enoughLogouts))
 	}
 
-	if f.refreshCaveat != "" {
+	switch {
+	case f.refreshCaveat != "" && f.hasRefresh:
+		steps = append(steps, "give --refresh any refresh token with a placeholder")
+	case f.refreshCaveat != "":
 		steps = append(steps, "add --refresh")
 	}
 	if f.checkCaveat != "" {

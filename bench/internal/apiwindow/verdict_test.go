@@ -100,6 +100,16 @@ func TestTheVerdict(t *testing.T) {
 				"after 2 of 2 logouts, the token still worked 10s later, and the refresh token outlives the logout too",
 				checked, endIt},
 		},
+		"a logout that ends nothing, and a token that renews itself": {
+			change: func(f *facts) {
+				f.trials = Trials{endless}
+				f.trials[0].Renewed = true
+				f.renewsItself = true
+			},
+			mustFail: true,
+			want: []string{"the logout does not end this token, or needs a longer --time-out: after 1 of 1 logout, " +
+				"the token still worked 10s later, and the logged-out token still renews itself", checked, endIt},
+		},
 		"a cookie that lives on": {
 			change: func(f *facts) {
 				f.trials = Trials{endless}
