@@ -37,6 +37,15 @@ type LogoutRequest struct {
 	skipped bool     // the request is cross-site, and has a token that is not in Tokens
 }
 
+// String hides the tokens from fmt.
+func (LogoutRequest) String() string { return "token.LogoutRequest" }
+
+// GoString hides the tokens from fmt's %#v.
+func (l LogoutRequest) GoString() string { return l.String() }
+
+// MarshalJSON hides the tokens from JSON, and so from the JSON handler of log/slog.
+func (LogoutRequest) MarshalJSON() ([]byte, error) { return []byte(`{"Tokens":null}`), nil }
+
 // ReadLogout is like Read, but for a logout route. It also accepts a cookie that is repeated with different tokens.
 // w is the response, of which only the CORS headers are read. The result may have Tokens despite an error.
 //
