@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -44,6 +45,8 @@ var methodTests = map[string]func(*testing.T, pair){
 	"Node":             testNode,
 	"Ready":            testReady,
 	"Close":            testClose,
+	"String":           printTest("%v"),
+	"GoString":         printTest("%#v"),
 }
 
 // logIn returns an access token of a new session. Each test has its own users, so the tests can share a list.
@@ -297,6 +300,14 @@ func testNode(t *testing.T, p pair) {
 	s := p.at.node().Status()
 	if !s.Ready || !s.Store.SQL || len(s.Transports) > 0 {
 		t.Errorf("the node is not ready on the database alone: %+v", s)
+	}
+}
+
+func printTest(verb string) func(*testing.T, pair) {
+	return func(t *testing.T, p pair) {
+		if got := fmt.Sprintf(verb, p.at.Guard); got != "guard.Guard" {
+			t.Errorf("%s prints %s, want only the type's name", verb, got)
+		}
 	}
 }
 

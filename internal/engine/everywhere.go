@@ -35,7 +35,7 @@ func (t *ackTracker) SetReplicas(members []gossip.Member) {
 		}
 	}
 
-	// A waiting logout may have lacked only the acknowledgement of a replica that is no longer awaited.
+	// A waiting logout may have lacked only the acknowledgement of a replica that has just left the set.
 	if t.replicas.replace(awaited) {
 		t.WakeConfirmed()
 	}
