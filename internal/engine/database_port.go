@@ -47,10 +47,13 @@ func (g Gossip) attempts() []Gossip {
 		return []Gossip{g}
 	}
 
-	usual, random, loopback := g, g, g
+	usual := g
 	usual.Bind = ":" + usualPort
+	random := g
 	random.Bind = ":0"
+	loopback := g
 	loopback.Bind = "127.0.0.1:0"
+
 	switch {
 	case g.Advertise == "":
 		return []Gossip{usual, random, loopback}
