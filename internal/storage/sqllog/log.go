@@ -108,6 +108,7 @@ func open(cfg Config, db database) *Log {
 		wake:     make(chan struct{}, 1),
 		unlogged: unlogged{added: make(chan struct{}, 1)},
 		claims:   make(chan claim),
+		settings: ownSettings{recording: make(lane, 1)},
 		appends:  telemetry.NewHistogram(durable.SyncBounds),
 	}
 	l.db = tableGuard{database: db, log: l}
@@ -246,6 +247,9 @@ func (l *Log) Stats() durable.Stats {
 }
 
 // lane lets one goroutine at a time use the database, in the order of arrival.
+//
+// While an SQL statement runs, hold a lane instead of a mutex. The clock of testing/synctest stops while a goroutine
+// waits for a mutex, so the holder's statement would never end.
 type lane chan struct{}
 
 // do calls f while it holds the lane.
@@ -259,6 +263,16 @@ func (l lane) do(ctx context.Context, f func() error) error {
 		return f()
 	case <-ctx.Done():
 		return context.Cause(ctx)
+	}
+}
+
+// doIfFree is like do, but returns at once without calling f if the lane is taken.
+func (l lane) doIfFree(f func()) {
+	select {
+	case l <- struct{}{}:
+		defer func() { <-l }()
+		f()
+	default:
 	}
 }
 

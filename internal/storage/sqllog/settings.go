@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -107,12 +106,15 @@ type ownSettings struct {
 	own   atomic.Pointer[OwnSettings]        // The pointer is nil until SetSettings.
 	last  atomic.Pointer[issuerrow.Snapshot] // The pointer is nil until a read succeeds.
 
-	mu          sync.Mutex // mu guards the fields below, and is held while the rows are written to the table.
-	isLoaded    bool       // The replica has joined its list, so it may write.
-	isDenied    bool       // The role may not create or use the table.
-	isParent    bool       // The replica has had a follower.
-	isCompared  bool       // The secrets have been compared with those that the table held before.
-	isOverruled bool       // The replica has warned that a parent's row differs.
+	// recording guards the fields below, and is held while the rows are written to the table. Callers of the methods
+	// whose names end in Locked must hold it.
+	recording lane
+
+	isLoaded    bool // The replica has joined its list, so it may write.
+	isDenied    bool // The role may not create or use the table.
+	isParent    bool // The replica has had a follower.
+	isCompared  bool // The secrets have been compared with those that the table held before.
+	isOverruled bool // The replica has warned that a parent's row differs.
 }
 
 // SetSettings sets what this replica records. After Load, it also records that at once.
@@ -121,17 +123,21 @@ func (l *Log) SetSettings(ctx context.Context, own OwnSettings) {
 
 	ctx, cancel := l.whileOpen(ctx)
 	defer cancel()
-	l.settings.mu.Lock()
-	defer l.settings.mu.Unlock()
-	l.recordLocked(ctx)
+
+	// Wait for the lane even if ctx ends. The write then fails, and recordLocked schedules a retry.
+	_ = l.settings.recording.do(l.closed, func() error {
+		l.recordLocked(ctx)
+		return nil
+	})
 }
 
 // introduce records the settings of a replica that has just joined its list.
 func (l *Log) introduce(ctx context.Context) {
-	l.settings.mu.Lock()
-	defer l.settings.mu.Unlock()
-	l.settings.isLoaded = true
-	l.recordLocked(ctx)
+	_ = l.settings.recording.do(l.closed, func() error { // This fails only if the Log is closed.
+		l.settings.isLoaded = true
+		l.recordLocked(ctx)
+		return nil
+	})
 }
 
 // scheduleSettings makes the next write of the rows due after pause.
@@ -142,15 +148,12 @@ func (l *Log) scheduleSettings(pause time.Duration) {
 // keepSettings writes the rows when the first follower has connected, and whenever their next write is due. That
 // restores the rows that the table has lost or changed.
 func (l *Log) keepSettings(ctx context.Context) {
-	if !l.settings.mu.TryLock() { // SetSettings is writing them.
-		return
-	}
-	defer l.settings.mu.Unlock()
-
-	isDue := l.cfg.Steady() >= time.Duration(l.settings.dueAt.Load())
-	if l.settings.becomesParentLocked() || isDue {
-		l.recordLocked(ctx)
-	}
+	l.settings.recording.doIfFree(func() { // If the lane is taken, SetSettings is writing the rows.
+		isDue := l.cfg.Steady() >= time.Duration(l.settings.dueAt.Load())
+		if l.settings.becomesParentLocked() || isDue {
+			l.recordLocked(ctx)
+		}
+	})
 }
 
 // becomesParentLocked returns true once, when it finds the replica's first follower.
@@ -174,7 +177,7 @@ func (l *Log) recordLocked(ctx context.Context) {
 
 	var err error
 	for range settingsAttempts {
-		// This takes no lane, because recreating the table takes seconds, and logouts must not wait for that.
+		// This holds neither Log.reading nor Log.writing. Recreating the table takes seconds, and logouts must not wait.
 		err = l.db.Using(ctx, SettingsTable, func() error { return l.writeRowsLocked(ctx, own) })
 		if !errors.Is(err, sqldb.ErrConflict) {
 			break

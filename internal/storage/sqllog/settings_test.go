@@ -35,6 +35,27 @@ func TestFailedWriteOfSettingsIsRepeatedSoon(t *testing.T) {
 	})
 }
 
+// SetSettings is called during the periodic write of the rows. If it waited for a mutex, this test would hang.
+func TestNewSettingsWaitForTheWriteThatIsUnderWay(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.start()
+		n.SetSettings(t.Context(), loginSettings(`{"a":1}`))
+
+		isRewriting := make(chan struct{}, 1)
+		noteRead := func(ran statement) {
+			if ran == readSettings {
+				signal(isRewriting)
+			}
+		}
+		w.change(func() { n.after = noteRead })
+		<-isRewriting
+
+		n.SetSettings(t.Context(), loginSettings(`{"a":2}`))
+		time.Sleep(time.Second)
+		wantLoginClaims(t, n, `{"a":2}`)
+	})
+}
+
 func TestTheFirstFollowerMakesAParentForGood(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		login, backOffice := w.start(), w.start()
