@@ -111,7 +111,7 @@ func (n *Node) assemble(b backend) {
 			feed: n.feed, monitor: n.monitor, log: n.log,
 			tokens: &tokenComparer{
 				own: cfg.tokenSettings(), remember: cfg.RememberLifetime, state: n.state, replica: n.replica,
-				writer: n.writer, log: n.log, due: make(chan struct{}, 1),
+				writer: n.writer, log: n.log, due: make(chan struct{}, 1), storing: make(chan struct{}, 1),
 			},
 			takeover: n.takeover,
 			upgrade:  upgradeGate{cfg: cfg, state: n.state, set: n.set, outdated: &n.network.outdated},

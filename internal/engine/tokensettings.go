@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"rescind"
@@ -35,7 +34,9 @@ type tokenComparer struct {
 	writer   *writer
 	log      *slog.Logger
 	due      chan struct{} // compare signals to run that the lifetime record must be stored
-	storing  sync.Mutex    // held during store
+
+	// storing is the lock that store holds. With a mutex, the clock of testing/synctest would stop while Shutdown waits.
+	storing chan struct{}
 
 	secretsDiffer, lifetimesDiffer episode // Only compare uses these fields.
 }
@@ -98,8 +99,8 @@ func (c *tokenComparer) run(ctx context.Context, ready <-chan struct{}) {
 
 // store writes the lifetime record if it is due. Shutdown calls it too, so that even a brief run leaves that record.
 func (c *tokenComparer) store(ctx context.Context) {
-	c.storing.Lock()
-	defer c.storing.Unlock()
+	c.storing <- struct{}{}
+	defer func() { <-c.storing }()
 	now := rescind.MillisOf(c.state.now())
 	record, isDue := c.replica.DueLifetime(now)
 	if !isDue || !c.state.isReady() || c.state.checkAccepting() != nil {
