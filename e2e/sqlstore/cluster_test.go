@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -241,6 +242,8 @@ func TestRunningReplicasRepairTheLog(t *testing.T) {
 		replicas := openTogether(t, d, 2)
 		ids := []string{"before"}
 		replicas[0].revoke(t, "before")
+		countRows := func() int { return must(strconv.Atoi(admin(t, d, "SELECT COUNT(*) FROM rescind_log")))(t) }
+		dumpedRows := countRows()
 		dump := must(d.Dump())(t)
 		for i, damage := range []string{
 			dump,
@@ -260,6 +263,9 @@ func TestRunningReplicasRepairTheLog(t *testing.T) {
 			})
 			if i < 3 {
 				fixtures.Eventually(t, "a write-back", func() bool { return written() > before })
+			}
+			if damage == dump { // If the restore was retried, it may have erased the write-back counted above.
+				fixtures.Eventually(t, "more rows than the dump has", func() bool { return countRows() > dumpedRows })
 			}
 			var starter replica
 			fixtures.Eventually(t, "a start", func() bool { // On a busy machine, the copy can take more than 3 s.
