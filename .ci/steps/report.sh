@@ -22,6 +22,8 @@ reported() { # COMMAND ...
 name_failures() { # OUTPUT
   grep -m4 -oE '^(--- FAIL: \S+|FAIL\s+\S+|(panic|fatal error|goleak): .*|WARNING: DATA RACE|SIG[A-Z]+: .*)' "$1" |
     tr '\t\n' ' ;' >>"$CI_WHY" || true
+  # After a timeout, go test marks no test as failed. It lists the tests that were still running.
+  grep -m1 -A5 'running tests:$' "$1" | grep -oE '(Test|Fuzz|Example)\S* \(.*' | tr '\n' ';' >>"$CI_WHY" || true
 }
 
 # failures prints what each test that failed has printed. Of a long output, it prints the start and the end.
