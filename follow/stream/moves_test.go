@@ -184,11 +184,12 @@ func TestFollowerFindsTheOneHealthyReplicaOfThree(t *testing.T) {
 	})
 }
 
-// This parent is never late for 3 s in a row.
+// This parent is never late for 3 s in a row. A follower begins its search after a random pause, which may outlast one
+// flap. Most followers leave by the third flap, and a few need twice as many.
 func TestFollowersLeaveAFlappingReplica(t *testing.T) {
 	inFleet(t, func(f *fleet) {
 		sick, healthy := f.twoReplicas(2, inTurn(1))
-		for range 4 {
+		for range 20 {
 			sick.lacksDatabase.Store(true)
 			time.Sleep(time.Second)
 			sick.lacksDatabase.Store(false)
