@@ -160,7 +160,8 @@ func TestStatusListOfTheDraft(t *testing.T) {
 		JWKS:        jwksOf(key),
 		StatusLists: []string{uri},
 	}
-	v := newVerifier(t, nil, nil, c)
+	offline := func(cfg *VerifierConfig) { cfg.HTTPClient = &http.Client{Transport: new(listSite)} }
+	v := newVerifier(t, nil, offline, c)
 	lists := v.trust.Load().issuers[c.Issuer].lists
 	held, err := lists.read(raw, uri, rescind.MillisOf(time.Unix(1686920170, 0)))
 	if err != nil {
