@@ -68,7 +68,9 @@ func TestTokenEndpointNoticesTheft(t *testing.T) {
 		t.Fatalf("%+v", next)
 	}
 	again := refresh(r, "", stolen, "client_id", "mobile")
-	if apitest.WantStatus(t, again, http.StatusOK); apitest.Decode[tokens](t, again.Body) != next {
+	apitest.WantStatus(t, again, http.StatusOK)
+	retried := apitest.Decode[tokens](t, again.Body)
+	if retried.Access != next.Access || retried.Refresh != next.Refresh { // expires_in may have counted down.
 		t.Error("a retry gets other tokens")
 	}
 	answer = refresh(r, "", next.Refresh)
