@@ -255,9 +255,8 @@ func TestRunningReplicasRepairTheLog(t *testing.T) {
 			replicas[i%2].revoke(t, ids[i+1])
 			replicas[1-i%2].wantEnforced(t, ids[i+1])
 			written := func() uint64 { return replicas[0].Status().Store.Rewritten + replicas[1].Status().Store.Rewritten }
-			var before uint64
+			before := written()
 			fixtures.Eventually(t, "the damage is done", func() bool { // A replica's row can collide with a dump's row.
-				before = written() // This attempt erases what the replicas have written back after a failed one.
 				_, err := d.Admin(damage)
 				return err == nil
 			})

@@ -185,7 +185,7 @@ func TestFollowerFindsTheOneHealthyReplicaOfThree(t *testing.T) {
 }
 
 // This parent is never late for 3 s in a row. A follower begins its search after a random pause, which may outlast one
-// flap. Most followers leave by the third flap, and a few need twice as many.
+// flap. Most followers leave by the third flap, and a few need three times as many.
 func TestFollowersLeaveAFlappingReplica(t *testing.T) {
 	inFleet(t, func(f *fleet) {
 		sick, healthy := f.twoReplicas(2, inTurn(1))
