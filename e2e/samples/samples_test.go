@@ -3,10 +3,12 @@ package samples
 import (
 	"bufio"
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,8 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
@@ -25,63 +25,131 @@ import (
 
 func TestMain(m *testing.M) { launch.Main(m, 2) }
 
-// sample is the first Go block of a page. One program holds all samples, because each link takes seconds.
+// sample is a file of Go, or the first Go block of a page. One program holds all samples, because each link takes
+// seconds.
 type sample struct {
 	page     string
-	function string // The sample's Serve or main gets this name, by which testdata/main.go calls it.
+	function string       // The sample's Serve or main gets this name, by which testdata/main.go calls it.
+	database sqltest.Kind // This is empty for a sample that keeps its list in memory.
 
-	protected, logout string // These are routes of the sample.
-	readsBody         string // This route answers only when the request's body has arrived.
+	protected, logout, everywhere string // These are routes of the sample.
 }
 
-var samples = []sample{
-	{
-		page: "README.md", function: "readme",
-		protected: "GET /me", logout: "POST /logout", readsBody: "POST /login",
-	},
-	{
-		page: "docs/library/sessions.md", function: "serveSessions",
-		protected: "GET /api/", logout: "POST /auth/logout", readsBody: "POST /login",
-	},
-}
+const login = "POST /login"
+
+var (
+	readme = sample{
+		page: "README.md", function: "readme", database: sqltest.Postgres,
+		protected: "GET /me", logout: "POST /logout", everywhere: "POST /logout-everywhere",
+	}
+	hello = sample{
+		page: "examples/hello/main.go", function: "hello",
+		protected: "GET /hello", logout: "POST /logout", everywhere: "POST /logout-everywhere",
+	}
+	sessions = sample{
+		page: "docs/library/sessions.md", function: "serveSessions", database: sqltest.MariaDB,
+		protected: "GET /api/", logout: "POST /auth/logout", everywhere: "POST /auth/logout-everywhere",
+	}
+	samples = []sample{readme, hello, sessions}
+)
 
 var secret = rand.Text() + rand.Text()
 
-func TestSamplesLogOutAndShutDown(t *testing.T) {
-	program := build(t)
+// running is a sample that listens.
+type running struct {
+	client
+	process  *launch.Process
+	database *sqltest.Database
+}
+
+func (s sample) start(t *testing.T) running {
+	r := running{client: client{t: t, addr: launch.FreeAddr(t)}}
+	cmd := exec.Command(build(t), s.function)
+	cmd.Env = []string{"ADDR=" + r.addr, "JWT_SECRET=" + secret}
+	if s.database == "" {
+		cmd.Env = append(cmd.Env, "RESCIND_CLUSTER_ALONE=true")
+	} else {
+		r.database = sqltest.New(t, s.database)
+		_, err := r.database.Admin("CREATE TABLE users (name varchar(20)); INSERT INTO users VALUES ('ada')")
+		launch.Must(t, err)
+		cmd.Env = append(cmd.Env,
+			"DATABASE_URL="+r.database.URL(), "DATABASE_DSN="+r.database.DSN(), "RESCIND_GOSSIP_BIND=127.0.0.1:0")
+	}
+
+	r.process = launch.Start(t, s.page, cmd)
+	r.process.Await("the sample listens", r.connects)
+	return r
+}
+
+// runEach runs test against each of the samples at once.
+func runEach(t *testing.T, samples []sample, test func(*testing.T, sample, running)) {
+	t.Parallel()
 	for _, s := range samples {
 		t.Run(s.function, func(t *testing.T) {
 			t.Parallel()
-			database := sqltest.New(t, sqltest.Postgres)
-			c := client{t: t, addr: launch.FreeAddr(t)}
-			cmd := exec.Command(program, s.function)
-			cmd.Env = []string{
-				"ADDR=" + c.addr, "DATABASE_URL=" + database.URL(), "JWT_SECRET=" + secret,
-				"RESCIND_GOSSIP_BIND=127.0.0.1:0",
-			}
-			process := launch.Start(t, s.page, cmd)
-			process.Await("the sample listens", c.connects)
-
-			token := mint(t)
-			c.send(s.protected, token, "").expect(http.StatusOK)
-			c.send(s.logout, token, "").expect(http.StatusOK)
-			c.send(s.protected, token, "").expect(http.StatusUnauthorized)
-			expectRegistered(t, database, "1")
-
-			open := c.send(s.readsBody, mint(t), formFollows)
-			open.expect(http.StatusContinue)
-			process.End(syscall.SIGTERM)
-			process.Await("the sample stops listening", func() bool { return !c.connects() })
-			open.write(form)
-			open.expect(http.StatusOK)
-
-			process.ExpectSuccess()
-			expectRegistered(t, database, "0")
+			test(t, s, s.start(t))
 		})
 	}
 }
 
-var firstGoBlock = regexp.MustCompile("(?s)```go\npackage \\w+\n(.*?)```")
+func TestSamplesLogOutAndShutDown(t *testing.T) {
+	runEach(t, []sample{readme, sessions}, func(t *testing.T, s sample, r running) {
+		token := r.logIn("ada")
+		r.send(s.protected, token, "").expect(http.StatusOK)
+		r.send(s.logout, token, "").expect(http.StatusOK)
+		r.send(s.protected, token, "").expect(http.StatusUnauthorized)
+		expectRegistered(t, r.database, "1")
+
+		open := r.beginLogin("ada")
+		r.process.End(syscall.SIGTERM)
+		r.process.Await("the sample stops listening", func() bool { return !r.connects() })
+		open.finish().expect(http.StatusOK)
+
+		r.process.ExpectSuccess()
+		expectRegistered(t, r.database, "0")
+	})
+}
+
+// These samples check no password. They read the form at the place of that check, so a late form stands for a slow
+// check.
+func TestThiefLogsInDuringALogout(t *testing.T) {
+	runEach(t, []sample{readme, hello}, func(t *testing.T, s sample, r running) {
+		owner := r.logIn("ada")
+		thief := r.beginLogin("ada")
+		r.send(s.everywhere, owner, "").expect(http.StatusOK)
+
+		r.send(s.protected, tokenIn(thief.finish().expect(http.StatusOK)), "").expect(http.StatusUnauthorized)
+		r.send(s.protected, r.logIn("ada"), "").expect(http.StatusOK)
+	})
+}
+
+func TestThiefSpellsTheNameDifferently(t *testing.T) {
+	runEach(t, []sample{sessions}, func(t *testing.T, s sample, r running) {
+		thieves := []string{r.logIn("ADA"), r.logIn("ada ")}
+		r.send(s.everywhere, r.logIn("ada"), "").expect(http.StatusOK)
+		for _, thief := range thieves {
+			r.send(s.protected, thief, "").expect(http.StatusUnauthorized)
+		}
+	})
+}
+
+func TestLoginRefusesBadForms(t *testing.T) {
+	runEach(t, samples, func(t *testing.T, s sample, r running) {
+		refusal := http.StatusBadRequest
+		if s == sessions {
+			refusal = http.StatusUnauthorized
+		}
+		r.beginLogin("").finish().expect(refusal)
+
+		// A login without a limit would wait for the rest of this file, and write it to disk.
+		large := r.send(login, "", "Content-Type: multipart/form-data; boundary=x\r\nContent-Length: 104857600\r\n")
+		large.write("--x\r\nContent-Disposition: form-data; name=file; filename=large\r\n\r\n")
+		large.write(strings.Repeat("a", 16<<10))
+		large.expect(refusal)
+	})
+}
+
+var firstSourceFile = regexp.MustCompile("(?s)\npackage \\w+\n(.*?)(```|$)")
 
 func build(t *testing.T) string {
 	t.Helper()
@@ -89,7 +157,7 @@ func build(t *testing.T) string {
 	for _, s := range samples {
 		page, err := os.ReadFile("../../" + s.page)
 		launch.Must(t, err)
-		block := firstGoBlock.FindSubmatch(page)
+		block := firstSourceFile.FindSubmatch(page)
 		if block == nil {
 			t.Fatalf("%s has no Go source file", s.page)
 		}
@@ -112,22 +180,6 @@ func expectRegistered(t *testing.T, database *sqltest.Database, want string) {
 		t.Errorf("%s replicas are registered, want %s", got, want)
 	}
 }
-
-func mint(t *testing.T) string {
-	t.Helper()
-	now := time.Now().Unix()
-	claims := jwt.MapClaims{"sub": "ada", "sid": rand.Text(), "iat": now, "exp": now + 600}
-	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
-	launch.Must(t, err)
-	return token
-}
-
-const (
-	form = "user=ada"
-
-	// With these headers, the server answers 100 as soon as its handler waits for the form.
-	formFollows = "Expect: 100-continue\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 8\r\n"
-)
 
 // client writes HTTP itself, so that it can stop in the middle of a request.
 type client struct {
@@ -153,6 +205,43 @@ func (c client) send(route, token, headers string) request {
 	return r
 }
 
+// openLogin is a login whose handler waits for the form.
+type openLogin struct {
+	request
+	form string
+}
+
+func (c client) beginLogin(name string) openLogin {
+	c.t.Helper()
+	form := "user=" + url.QueryEscape(name)
+	const formFollows = "Expect: 100-continue\r\nContent-Type: application/x-www-form-urlencoded\r\n"
+	r := c.send(login, "", formFollows+fmt.Sprintf("Content-Length: %d\r\n", len(form)))
+	r.expect(http.StatusContinue)
+	return openLogin{request: r, form: form}
+}
+
+func (l openLogin) finish() request {
+	l.t.Helper()
+	l.write(l.form)
+	return l.request
+}
+
+func (c client) logIn(name string) (token string) {
+	c.t.Helper()
+	return tokenIn(c.beginLogin(name).finish().expect(http.StatusOK))
+}
+
+// tokenIn returns the access token of a login's answer, which is JSON or just the token.
+func tokenIn(answer string) string {
+	var tokens struct {
+		Access string `json:"access_token"`
+	}
+	if json.Unmarshal([]byte(answer), &tokens) != nil {
+		return strings.TrimSpace(answer)
+	}
+	return tokens.Access
+}
+
 type request struct {
 	t         *testing.T
 	conn      net.Conn
@@ -165,7 +254,8 @@ func (r request) write(text string) {
 	launch.Must(r.t, err)
 }
 
-func (r request) expect(status int) {
+// expect returns the body of the answer.
+func (r request) expect(status int) string {
 	r.t.Helper()
 	response, err := http.ReadResponse(r.responses, nil)
 	launch.Must(r.t, err)
@@ -173,4 +263,7 @@ func (r request) expect(status int) {
 	if response.StatusCode != status {
 		r.t.Fatalf("the status is %d, want %d", response.StatusCode, status)
 	}
+	body, err := io.ReadAll(response.Body)
+	launch.Must(r.t, err)
+	return string(body)
 }

@@ -3,7 +3,10 @@ package main
 import (
 	"testing"
 
+	"github.com/gofiber/fiber/v3"
+
 	"rescind/examples/internal/logouttest"
+	"rescind/token"
 )
 
 var example = logouttest.Example{
@@ -13,3 +16,6 @@ var example = logouttest.Example{
 }
 
 func TestLogout(t *testing.T) { logouttest.Run(t, example) }
+
+// The table in docs/library/web-frameworks.md has this expression.
+func _(c fiber.Ctx) (*token.Verified, bool) { return token.FromContext(c.Context()) }

@@ -80,10 +80,10 @@ type site struct{ http.Handler }
 
 func startSite(t *testing.T) site {
 	app := demo.App{
-		Secret:   []byte(rand.Text() + rand.Text()),
-		Password: "the password",
-		Now:      time.Now,
-		Greet:    func(user string) string { return user },
+		Secret:        []byte(rand.Text() + rand.Text()),
+		CheckPassword: func(name, _ string) (string, bool) { return name, true },
+		Now:           time.Now,
+		Greet:         func(user string) string { return user },
 	}
 	g, _ := newGuard(t, guardConfig(app.Secret))
 	return site{Handler: newServer(g, app).(*http.Server).Handler}

@@ -23,9 +23,12 @@
 //	mux.Handle("/auth/", http.StripPrefix("/auth", s.Handler()))
 //	mux.Handle("GET /me", g.Protect(me))
 //
-// The application's login route checks the password, and then calls:
+// The application's login route takes these steps:
 //
-//	tokens, err := s.Login(ctx, user, sessions.From(r))
+//	options := sessions.From(r)
+//	options.AuthenticatedAt = time.Now() // Take the time first, so that a password change during the check wins.
+//	// Check the password here. user is the stored ID, and not the typed name.
+//	tokens, err := s.Login(ctx, user, options)
 //	s.Respond(w, tokens, err)
 //
 // [rescind/token.Status] gives the HTTP status of every error. Tokens that the application mints itself keep working

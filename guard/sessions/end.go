@@ -59,8 +59,8 @@ func isCaller(ctx context.Context, user, id string) bool {
 // application has minted itself. If a failover has lost a session's row, that session's access token passes until it
 // expires.
 //
-// After a change of the password, call the guard's LogoutUser instead, and then Login for the caller. EndOthers would
-// miss a login whose old password is still being checked.
+// After a change of the password, call the guard's LogoutUser instead, because EndOthers would miss a login whose old
+// password is still being checked. Then run your whole login for the caller, with its check of the new password.
 func (m *Manager) EndOthers(ctx context.Context, user, keepID string) error {
 	if err := checkUser(user); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -31,12 +32,15 @@ type app struct {
 	secret  []byte
 	open    func(context.Context, guard.Config) (*guard.Guard, error)
 
+	guard  *guard.Guard
 	url    string
 	client *http.Client
 	stop   func() // stop may be called twice.
 
 	clock     atomic.Int64 // clock dates new tokens, in seconds since 1970.
 	greetings atomic.Int64 // greetings counts the runs of the application's handlers.
+
+	duringLogin atomic.Pointer[func()] // If it is set, the next login calls it after it has read the password.
 }
 
 // start runs the example as its function main does. This is a first deployment, so it accepts tokens from a clock that
@@ -72,6 +76,14 @@ func (a *app) restart() {
 
 func (a *app) setClock(now time.Time) { a.clock.Store(now.Unix()) }
 
+// checkPassword ignores letter case and trailing blanks in a name, as MariaDB's default collation does.
+func (a *app) checkPassword(name, given string) (user string, ok bool) {
+	if during := a.duringLogin.Swap(nil); during != nil {
+		(*during)()
+	}
+	return strings.ToLower(strings.TrimRight(name, " ")), given == password
+}
+
 // serve uses a real listener, because Fiber's server is not net/http's.
 func (a *app) serve() {
 	g, err := a.open(a.t.Context(), a.example.Config(a.secret))
@@ -85,9 +97,9 @@ func (a *app) serve() {
 	}
 
 	server := a.example.NewServer(g, demo.App{
-		Secret:   a.secret,
-		Password: password,
-		Now:      func() time.Time { return time.Unix(a.clock.Load(), 0) },
+		Secret:        a.secret,
+		CheckPassword: a.checkPassword,
+		Now:           func() time.Time { return time.Unix(a.clock.Load(), 0) },
 		Greet: func(user string) string {
 			a.greetings.Add(1)
 			return "hello " + user
@@ -97,6 +109,7 @@ func (a *app) serve() {
 	serving.Go(func() { server.Serve(listener) })
 
 	client := &http.Client{Transport: &http.Transport{}, Timeout: patience}
+	a.guard = g
 	a.url, a.client = "http://"+listener.Addr().String(), client
 	a.stop = sync.OnceFunc(func() {
 		client.CloseIdleConnections()

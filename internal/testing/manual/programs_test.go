@@ -37,6 +37,31 @@ func TestGoBlocksCompile(t *testing.T) {
 	}
 }
 
+// TestExpressionsInTablesCompile requires each whole expression in a table to stand in a compiled file, as a fragment
+// does. A whole expression is a call or a literal, with or without the name of a field before it.
+func TestExpressionsInTablesCompile(t *testing.T) {
+	span := regexp.MustCompile("`[^`]+`")
+	expression := regexp.MustCompile(`^(\w+: )?[\w.]+[({].*[)}](\.\w+)*$`)
+	notOurs := []string{"cors(mux)", "db.DB()"} // These are the reader's own function, and a method of GORM.
+
+	compiled := compiledSources(t)
+	for _, page := range files(t, "docs/library", ".md") {
+		for line := range strings.Lines(read(t, page)) {
+			if !strings.HasPrefix(line, "|") {
+				continue
+			}
+			for _, code := range span.FindAllString(line, -1) {
+				code = strings.Trim(code, "`")
+				needsFile := expression.MatchString(code) && !slices.Contains(notOurs, code)
+				if needsFile && !strings.Contains(compiled, code) {
+					t.Errorf("no compiled file has %s of %s; correct it, or put it into "+
+						"internal/testing/manual/shown_fragments_test.go", code, page)
+				}
+			}
+		}
+	}
+}
+
 // A block of Go would escape TestGoBlocksCompile without its language, or with a fence that codeBlock does not match.
 func TestLibraryBlocksNameTheirLanguage(t *testing.T) {
 	plainLanguage := regexp.MustCompile(`^[a-z0-9]+$`)

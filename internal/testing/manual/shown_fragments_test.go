@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
@@ -17,6 +19,7 @@ import (
 	"rescind/guard/guardmetrics"
 	"rescind/guard/sessions"
 	"rescind/token"
+	"rescind/token/tokengrpc"
 )
 
 // This file has the fragments of docs/library that only need to compile. A function's parameters are the variables that
@@ -24,7 +27,12 @@ import (
 
 // add-logout.md
 func _(ctx context.Context, secret []byte, db *sql.DB) {
-	g, err := gossipguard.Open(ctx, guard.Config{Secret: secret, Lifetime: 24 * time.Hour, DB: db})
+	g, err := gossipguard.Open(ctx, guard.Config{
+		Secret:   secret,
+		Lifetime: 24 * time.Hour,
+		DB:       db,
+		Issuer:   token.TrustedIssuer{AuthTime: true}, // for the refreshes of step 4
+	})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -91,4 +99,24 @@ func _(users tenantUsers) sessions.Config {
 		}
 		return nil, err
 	}}
+}
+
+// the tables of guard.md
+func _(ctx context.Context, g *guard.Guard, raw string, handler http.Handler, options []token.Option) {
+	_ = guard.Config{Issuer: token.TrustedIssuer{Issuer: "shop", Audience: []string{"web"}}}
+	_ = token.PrefixedSubject("acme", "1")
+	_ = g.Protect(handler)
+	_ = g.Middleware(options...)
+	_, _ = token.FromContext(ctx)
+	_, _ = g.Check(ctx, raw)
+	_ = tokengrpc.UnaryServerInterceptor(g.Verifier())
+	_ = tokengrpc.StreamServerInterceptor(g.Verifier(), tokengrpc.EndWithToken(g.Node().(token.Watcher)))
+}
+
+// the tables of database.md, followers.md and sessions.md
+func _(pool *pgxpool.Pool, g *guard.Guard, job token.Verified, s *sessions.Manager, w http.ResponseWriter) {
+	_ = stdlib.OpenDBFromPool(pool)
+	_ = g.Node().Check(job.Token)
+	var tokens sessions.Tokens
+	s.SetCookie(w, tokens)
 }
