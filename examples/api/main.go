@@ -39,10 +39,7 @@ func main() {
 
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
 		Checker: node,
-		Issuers: []token.TrustedIssuer{{
-			Issuer: "https://demo.rescind.invalid", Audience: []string{"demo"},
-			Algorithms: []string{"ES256"}, JWKSFile: os.Getenv("KEYS") + "/jwks.json",
-		}},
+		Issuers: []token.TrustedIssuer{demoIssuer(os.Getenv("KEYS") + "/jwks.json")},
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -73,6 +70,17 @@ func main() {
 	})
 	if err := serve(os.Args[1], mux); err != nil {
 		log.Fatal(err)
+	}
+}
+
+// demoIssuer describes the tokens of "rescind dev".
+func demoIssuer(jwksFile string) token.TrustedIssuer {
+	return token.TrustedIssuer{
+		Issuer:     "https://demo.rescind.invalid",
+		Audience:   []string{"demo"},
+		Algorithms: []string{"ES256"},
+		JWKSFile:   jwksFile,
+		AuthTime:   true, // A refresh then cannot outrun "log out everywhere".
 	}
 }
 

@@ -23,7 +23,9 @@ type client struct {
 type tokens struct{ body, refresh string }
 
 // withAPI runs test on a virtual clock, so neither time.Sleep nor the guard waits.
-func withAPI(t *testing.T, test func(client)) {
+func withAPI(t *testing.T, test func(client)) { withUsers(t, anybody{}, test) }
+
+func withUsers(t *testing.T, users userTable, test func(client)) {
 	synctest.Test(t, func(t *testing.T) {
 		secret := []byte("a secret of thirty-two bytes ...")
 		g, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), guardConfig(secret))
@@ -31,7 +33,7 @@ func withAPI(t *testing.T, test func(client)) {
 			t.Fatal(err)
 		}
 		defer g.Close()
-		a := api{guard: g, secret: secret}
+		a := api{guard: g, users: users, secret: secret}
 		test(client{t, a, a.routes()})
 	})
 }

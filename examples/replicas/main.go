@@ -1,6 +1,6 @@
 // Command replicas is an API whose replicas share their logouts, in memory or through a database. It mints its own
-// tokens with golang-jwt (tokens.go), and has the routes that most APIs need (api.go). It stores no passwords and sends
-// no mail, so anybody can log in: do not expose it.
+// tokens with golang-jwt (tokens.go), and has the routes that most APIs need (api.go). It stores no passwords
+// (users.go) and sends no mail, so anybody can log in: do not expose it.
 //
 //	JWT_SECRET      the secret that signs tokens: at least 32 bytes, and the same on all replicas
 //	LISTEN_ADDR     the address to listen on; the default is 127.0.0.1:8000
@@ -87,7 +87,7 @@ func run(ctx context.Context) (err error) {
 
 	server := &http.Server{
 		Addr:        listenAddr(),
-		Handler:     api{guard: g, secret: secret, stopping: ctx.Done()}.routes(),
+		Handler:     api{guard: g, users: anybody{}, secret: secret, stopping: ctx.Done()}.routes(),
 		ReadTimeout: 10 * time.Second,
 		IdleTimeout: 2 * time.Minute,
 	}

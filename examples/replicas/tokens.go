@@ -31,12 +31,12 @@ type claims struct {
 	Type    string `json:"token_type"`
 	Session string `json:"sid,omitempty"`
 
-	// AuthTime is when the user logged in. It lets "log out everywhere" also end the tokens of a concurrent refresh.
+	// AuthTime is when the login began. It lets "log out everywhere" also end a login or refresh that is under way.
 	AuthTime int64 `json:"auth_time,omitempty"`
 }
 
-func newSession(user string) claims {
-	c := claims{Session: rand.Text(), AuthTime: time.Now().Unix()}
+func newSession(user string, began time.Time) claims {
+	c := claims{Session: rand.Text(), AuthTime: began.Unix()}
 	c.Subject = user
 	return c
 }

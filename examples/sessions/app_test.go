@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"rescind/examples/internal/logouttest"
 	"rescind/guard"
 	"rescind/guard/sqlguard"
 	"rescind/internal/testing/sqltest"
@@ -36,8 +37,24 @@ func TestOnlyAdminsChangeRoles(t *testing.T) {
 	site.want(http.StatusForbidden, "PUT /users/ada/role", ada, url.Values{"role": {"reader"}})
 	site.want(http.StatusBadRequest, "PUT /users/bob/role", ada, url.Values{"role": {"king"}})
 	site.want(http.StatusBadRequest, "PUT /users/%00/role", ada, url.Values{"role": {"reader"}})
-	site.want(http.StatusUnauthorized, "POST /login", "", url.Values{"user": {"Ada"}, "password": {password}})
+	site.want(http.StatusUnauthorized, "POST /login", "", url.Values{"user": {"eve"}, "password": {password}})
 	site.want(http.StatusOK, "GET /me", bob, nil)
+}
+
+func TestLoginGoesOnWithTheStoredName(t *testing.T) {
+	site := startApp(t)
+	var me user
+	check(t, json.Unmarshal(site.want(http.StatusOK, "GET /me", site.logIn("BOB"), nil), &me))
+	if me.Name != "bob" {
+		t.Errorf("the token names %q, whom no ban of bob reaches", me.Name)
+	}
+}
+
+func TestBodiesHaveALimit(t *testing.T) {
+	site := startApp(t)
+	for _, path := range []string{"/login", "/phone/login", "/auth/refresh", "/auth/logout"} {
+		logouttest.WantBodyLimit(t, site.handler, path)
+	}
 }
 
 // site is the application, with its users and sessions in PostgreSQL.

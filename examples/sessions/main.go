@@ -19,7 +19,6 @@
 //	users.go          the table of users
 //	static/client.js  the client, which refreshes after a 401
 //	static/app.js     the page
-//	echo              the same features with labstack/echo, and without the package's handlers
 //	exchange          carries over the logins of an application that has refresh tokens already
 package main
 

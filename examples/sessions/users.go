@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"rescind/guard/sessions"
 )
@@ -42,9 +43,15 @@ func openUsers(ctx context.Context, db *sql.DB, password string) (*userTable, er
 	return &userTable{db: db, password: password}, nil
 }
 
-func (u *userTable) hasPassword(name, password string) bool {
+// authenticate returns the stored name, which is the ID of this example's users. Never go on with the typed name: a
+// database may find "ada" under "ADA", which is another user to Rescind.
+func (u *userTable) authenticate(typed, password string) (stored string, ok bool) {
+	i := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, typed) })
 	matches := subtle.ConstantTimeCompare([]byte(password), []byte(u.password)) == 1
-	return matches && slices.Contains(names, name)
+	if i < 0 || !matches {
+		return "", false
+	}
+	return names[i], true
 }
 
 // claims returns what the user's next access token says. Package sessions calls it at each login and refresh.

@@ -3,7 +3,6 @@ package exchange
 import (
 	"context"
 	"errors"
-	"time"
 
 	"rescind/guard"
 	"rescind/guard/sessions"
@@ -19,7 +18,6 @@ func RefreshOnce(
 		return tokens, err
 	}
 
-	options.AuthenticatedAt = time.Now() // A logout of the user from now on also ends the new session.
 	old, err := g.CheckRefresh(ctx, raw)
 	if err != nil {
 		return sessions.Tokens{}, err
@@ -27,5 +25,8 @@ func RefreshOnce(
 	if err := g.LogoutToken(ctx, raw); err != nil {
 		return sessions.Tokens{}, err
 	}
+
+	// The session takes the old token's date, so it also ends with a logout that has yet to reach this replica.
+	options.AuthenticatedAt = old.Token.IssuedAt.Time()
 	return s.Login(ctx, old.Token.Subject, options)
 }

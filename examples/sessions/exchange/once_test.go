@@ -3,6 +3,7 @@ package exchange
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"rescind/guard/sessions"
 	"rescind/internal/testing/sqltest"
@@ -30,6 +31,10 @@ func TestRefreshOnce(t *testing.T) {
 	r.verify(refresh(r.b, session.RefreshToken, http.StatusOK).AccessToken)
 	r.wantSessions(2)
 
-	check(t, r.a.Guard.LogoutUser(t.Context(), r.user))
+	// The thief's exchange happens at a replica that has yet to hear of the owner's logout.
+	loggedOut := time.Now().Add(-time.Minute)
+	stolen := refresh(r.b, r.oldToken(4*day), http.StatusOK)
+	r.logOutAsOf(loggedOut)
+	refresh(r.b, stolen.RefreshToken, http.StatusUnauthorized)
 	refresh(r.b, tablet, http.StatusUnauthorized)
 }
