@@ -9,6 +9,9 @@
             return 401
     except NotReady:
         return 503
+    staleness = feed.staleness()
+    if staleness is None or staleness > 10:   # A reader that is cut off misses new logouts.
+        return 503
 
 The key is what `rescind keys follower` prints. docs/server/backends.md#read-the-feed describes what is
 read here. It needs Python 3.9 and the package cryptography (Debian: python3-cryptography).

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -44,6 +45,7 @@ func TestBackends(t *testing.T) {
 			logsOut(t, s, backend)
 			suspends(t, backend)
 			resetsPassword(t, s, relay, backend)
+			reportsAHalfReset(t, s, backend)
 		})
 	}
 }
@@ -72,8 +74,10 @@ func startBackend(t *testing.T, language, file, node string) string {
 	return "http://" + addr
 }
 
-// overtaken is the user whose password changes while a login is on its way to the node.
-const overtaken = "grace"
+const (
+	overtaken = "grace" // This user's password changes while a login is on its way to the node.
+	unlucky   = "hedy"  // No node takes the logout that follows this user's reset.
+)
 
 // relay passes a backend's requests on to a real node. It changes the password of the user overtaken before it
 // passes on that user's login, and it counts the links that are consumed in a mode other than strict.
@@ -95,6 +99,9 @@ func newRelay(t *testing.T, s *site) *relay {
 		var fields struct{ Sub, Mode string }
 		json.Unmarshal(body, &fields) // a logout has no body
 		switch {
+		case r.URL.Path == "/v1/subjects/"+unlucky+"/password-changed":
+			http.Error(w, "null", http.StatusServiceUnavailable)
+			return
 		case r.URL.Path == "/v1/tokens/consume" && fields.Mode != "strict":
 			relay.notStrict.Add(1)
 		case r.URL.Path == "/v1/sessions" && fields.Sub == overtaken:
@@ -202,18 +209,47 @@ func resetsPassword(t *testing.T, s *site, relay *relay, backend string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	link := s.resetLink(t, user)
+	request(t, 401, "POST", backend+"/reset-password?token="+url.QueryEscape(link), nil) // Logs would hold this link.
+	reset(t, 200, backend, link)
+	if s.check(t, session.AccessToken) != http.StatusUnauthorized {
+		t.Error("a session survives the reset of its password")
+	}
+	reset(t, 409, backend, link)
+	if relay.notStrict.Load() != 0 {
+		t.Error("the link is not consumed in mode strict, so two nodes could both accept it")
+	}
+}
+
+func reportsAHalfReset(t *testing.T, s *site, backend string) {
+	const advice = "log in with the new password, and log out everywhere"
+	if answer := reset(t, 503, backend, s.resetLink(t, unlucky)); !strings.Contains(answer, advice) {
+		t.Errorf("a reset whose logout has failed gets %s, want the advice to %s", answer, advice)
+	}
+}
+
+func (s *site) resetLink(t *testing.T, user string) string {
+	t.Helper()
 	link, err := s.issuer.OneTime(t.Context(), user, issuer.OneTimeOptions{Purpose: "password-reset"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	request(t, 200, "POST", backend+"/reset-password?token="+url.QueryEscape(link), nil)
-	if s.check(t, session.AccessToken) != http.StatusUnauthorized {
-		t.Error("a session survives the reset of its password")
+	return link
+}
+
+// reset submits the form of a reset link, and returns the answer, which must have this status.
+func reset(t *testing.T, status int, backend, link string) string {
+	t.Helper()
+	resp, err := http.PostForm(backend+"/reset-password", url.Values{"new": {"hers"}, "token": {link}})
+	if err != nil {
+		t.Fatal(err)
 	}
-	request(t, 409, "POST", backend+"/reset-password?token="+url.QueryEscape(link), nil)
-	if relay.notStrict.Load() != 0 {
-		t.Error("the link is not consumed in mode strict, so two nodes could both accept it")
+	defer resp.Body.Close()
+	answer, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != status {
+		t.Errorf("the reset is answered by %d %s, %v; want %d", resp.StatusCode, answer, err, status)
 	}
+	return string(answer)
 }
 
 // request asks a backend and reads its answer, which must have this status.

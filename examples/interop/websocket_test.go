@@ -17,7 +17,7 @@ import (
 )
 
 // TestWebSocketBackends: the examples in other languages end a connection when its token
-// is revoked, and ask the next node where one does not answer.
+// is revoked, ask the next node where one does not answer, and refuse the pages of other sites.
 func TestWebSocketBackends(t *testing.T) {
 	for name, c := range map[string]struct {
 		program, library string
@@ -39,7 +39,7 @@ func TestWebSocketBackends(t *testing.T) {
 				_, port, _ := net.SplitHostPort(addr)
 				file := map[string]string{"Node.js": "server.js", "Python": "server.py"}[name]
 				backend := exec.CommandContext(t.Context(), c.program, "../websocket/"+file)
-				backend.Env = append(env, "PORT="+port, "NODES="+nodes)
+				backend.Env = append(env, "PORT="+port, "NODES="+nodes, "ORIGINS=https://admin.example,https://app.example")
 				backend.Stderr = os.Stderr
 				if err := backend.Start(); err != nil {
 					t.Fatal(err)
@@ -52,7 +52,9 @@ func TestWebSocketBackends(t *testing.T) {
 			s := newSite(t)
 			dead := "http://" + unused(t)
 			unchecked := openSocket(t, start(dead), "/?token="+s.login(t).AccessToken, asAda)
-			endsWithToken(t, s, start(dead+","+s.url))
+			addr := start(dead + "," + s.url)
+			refusesOtherSites(t, s, addr)
+			endsWithToken(t, s, addr)
 			unchecked.wantClosed("without a node", 1013)
 		})
 	}
@@ -60,6 +62,24 @@ func TestWebSocketBackends(t *testing.T) {
 
 // asAda is the header that a proxy adds after its check.
 const asAda = "X-Auth-Subject: ada"
+
+// Chromium sends no Sec-Fetch-Site with a WebSocket, so the proxy's check accepts the cookie from any page.
+func refusesOtherSites(t *testing.T, s *site, addr string) {
+	t.Helper()
+	cookie := "Cookie: token=" + s.login(t).AccessToken
+	for _, origin := range []string{
+		"https://evil.example", "https://api.evil.example", "https://api:8443", "http://app.example", "null",
+	} {
+		socket := openSocket(t, addr, "/", asAda, cookie, "Origin: "+origin)
+		socket.send("hello")
+		socket.wantClosed("from "+origin, 4403)
+	}
+	for _, origin := range []string{"https://api", "http://api", "https://app.example"} {
+		if got := openSocket(t, addr, "/", asAda, cookie, "Origin: "+origin).say("hello"); got != "ada: hello" {
+			t.Errorf("a page of %s gets %q", origin, got)
+		}
+	}
+}
 
 func endsWithToken(t *testing.T, s *site, addr string) {
 	t.Helper()
@@ -137,10 +157,14 @@ func openSocket(t *testing.T, addr, target string, headers ...string) *socket {
 	return &socket{t, conn, in}
 }
 
+func (s *socket) send(text string) {
+	s.conn.Write(append([]byte{0x81, 0x80 | byte(len(text)), 0, 0, 0, 0}, text...)) // masked by zeros
+}
+
 // say sends a short text and returns the next one that comes.
 func (s *socket) say(text string) string {
 	s.t.Helper()
-	s.conn.Write(append([]byte{0x81, 0x80 | byte(len(text)), 0, 0, 0, 0}, text...)) // masked by zeros
+	s.send(text)
 	opcode, payload := s.read()
 	if opcode != 1 {
 		s.t.Errorf("a frame of type %d comes", opcode)

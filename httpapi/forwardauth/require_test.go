@@ -147,8 +147,12 @@ func TestCheckTakesTokensFromCookieAndQuery(t *testing.T) {
 		{"a bad bearer beside it", map[string]string{"Authorization": "Bearer x", "Cookie": "session=" + raw}, 401},
 		{"from its own site", map[string]string{"Cookie": "session=" + raw, "Sec-Fetch-Site": "same-origin"}, 200},
 		{"from another site", map[string]string{
-			"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "websocket",
+			"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "cors",
 		}, 401},
+		// Chromium sends no Sec-Fetch-Site here, which is why proxies.md tells the backend to check Origin.
+		{"a WebSocket from another site", map[string]string{
+			"Cookie": "session=" + raw, "Origin": "https://evil.example", "Upgrade": "websocket",
+		}, 200},
 		{"by a link", map[string]string{
 			"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate",
 			"X-Forwarded-Method": "GET",
