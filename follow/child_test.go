@@ -22,7 +22,7 @@ func followed(t *testing.T) *Child {
 	held := []progress.Stream{{Origin: 1, At: progress.Position{Epoch: 1}, Based: true}}
 	c.Connected(at(0))
 	for _, f := range []Frame{
-		&Welcome{Version: Version, Name: "p"}, &Mark{Loaded: true, Held: held},
+		&Cluster{}, &Welcome{Version: Version, Name: "p"}, &Mark{Loaded: true, Held: held},
 		&Echo{N: 1, Clock: at(0).Wall, Told: Told{Known: true}},
 	} {
 		if err := c.Step(at(0), f); err != nil {

@@ -52,7 +52,6 @@ var (
 			MaxRevocations: 1000, Reachable: 3,
 		},
 		&Inquiry{Hello{Newest: 3, Oldest: 1, Instance: 1, Name: "pod", Vector: Vector{someHeld}}},
-		&Offer{Name: "a", Known: true, Bound: time.Second, Busy: true, Cluster: Cluster{ID: "c"}},
 		&LegacyKey{[32]byte{0: 1, 31: 2}},
 		&Outdated{},
 		&Probe{N: 7, Followers: 3, OldBelow: true},
@@ -64,7 +63,7 @@ var (
 		&grant{isLate: true, probe: 7, before: time.Millisecond, last: lease.Row{Number: 3, ID: 1 << 62}},
 		&position{at: 9},
 		&position{at: lease.End},
-		&Offer{Name: "a", isDetailed: true, grantsLease: true, needsSnapshot: true, replicas: 2},
+		&Offer{Name: "a", grantsLease: true, needsSnapshot: true, replicas: 2},
 	}
 )
 

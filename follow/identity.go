@@ -54,10 +54,6 @@ func (c *Cluster) updated(d *Cluster) Cluster {
 			next.Traits = append(next.Traits, trait)
 		}
 	}
-	if d.MaxLifetime == 0 { // a relay whose parent is of version 2
-		next.ID, next.Named = c.ID, c.Named
-		next.MaxLifetime, next.MaxRevocations = c.MaxLifetime, c.MaxRevocations
-	}
 	return next
 }
 
@@ -123,9 +119,8 @@ func (c *Child) describe(d *Cluster) {
 	c.cluster, c.ready.Described = c.cluster.updated(d), true
 }
 
-// Cluster returns what the parents have stated about the cluster. A parent of version 2 states nothing, and leaves
-// earlier statements in effect. The caller must not change the result.
+// Cluster returns what the parents have stated about the cluster. The caller must not change the result.
 func (c *Child) Cluster() Cluster { return c.cluster }
 
 // MayWrite reports whether the child has a parent of its own cluster, to which the caller may send a Write or a Use.
-func (c *Child) MayWrite() bool { return c.state == Following || c.state == Loading && c.identified }
+func (c *Child) MayWrite() bool { return c.state >= Loading }

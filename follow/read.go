@@ -54,8 +54,8 @@ type cursor struct {
 	feed, generation, at uint64
 	held                 Vector
 
-	// traits are the Cluster.Traits of the node. The cursor encodes each trait as an empty stream, so that a node
-	// of version 2 can read the cursor. After parsing they are therefore part of held.
+	// traits are the Cluster.Traits of the node. The cursor encodes each trait as an empty stream. After parsing
+	// they are therefore part of held.
 	traits []uint64
 }
 

@@ -13,9 +13,8 @@ import (
 // members. So a child that asks for leases also reports the rows from the latest grants that it has received. It
 // resumes at any parent whose feed reaches back to one of them.
 //
-// A child sends its Hello before it knows the parent's version, and older parents reject a longer Hello. The rows
-// therefore travel in Hello.Vector, as the positions of reserved origins, which those parents ignore. The presence of
-// these origins is also how a child asks for leases.
+// The rows travel in Hello.Vector, as the positions of reserved origins. The presence of these origins is also how a
+// child asks for leases.
 
 const (
 	// helloRows is how many rows a Hello names. One would not do, because the next parent may not have read it yet.

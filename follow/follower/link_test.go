@@ -90,7 +90,7 @@ func TestLinkPublishesItsStateUnlessOnlyDataArrives(t *testing.T) {
 		published bool
 		want      follow.State
 	}{
-		{"a welcome", []follow.Frame{&follow.Welcome{Version: follow.Version}}, true, follow.Loading},
+		{"a welcome", []follow.Frame{&follow.Cluster{}, &follow.Welcome{Version: follow.Version}}, true, follow.Loading},
 		{"the end of the snapshot", []follow.Frame{&follow.Mark{Loaded: true}}, true, follow.Following},
 		{"only data", []follow.Frame{records, &follow.Mark{}, &follow.Receipt{}}, false, follow.Following},
 		{"data and an echo", []follow.Frame{records, &follow.Echo{N: 1}}, true, follow.Following},

@@ -10,7 +10,7 @@ import (
 // survey asks parents for their offers, and moves to one that the child prefers. It ends within two seconds, or with
 // ctx.
 func (l *link) survey(ctx context.Context, order *follow.Survey) {
-	unanswered := l.dialer.Survey(ctx, order, nil, func(a stream.Answer) {
+	l.dialer.Survey(ctx, order, func(a stream.Answer) {
 		moved := false
 		l.handle(ctx, func(now follow.Now) {
 			moved = l.child.Offered(now, a.Offer)
@@ -22,7 +22,7 @@ func (l *link) survey(ctx context.Context, order *follow.Survey) {
 			a.Conn.Close()
 		}
 	})
-	l.handle(ctx, func(now follow.Now) { l.child.Surveyed(now, unanswered) })
+	l.handle(ctx, l.child.Surveyed)
 }
 
 // moveTo leaves the present parent, if there is one, for the one that gave the answer a.

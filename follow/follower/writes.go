@@ -43,10 +43,6 @@ type request struct {
 	sends     int           // how often the write has been sent
 	sentUnder time.Duration // the maximum token lifetime when the write was last sent
 	shortened bool          // sentUnder was too short for the expiry that the caller had named
-
-	// A member of an earlier release refuses an expiry beyond its own lifetime, even if the list has had a longer one.
-	exceeds bool // the expiry that was last sent lay beyond sentUnder
-	capped  bool // a member has refused that expiry, so the write now keeps within sentUnder
 }
 
 func (q *request) reply(r *follow.Receipt) {
@@ -64,7 +60,7 @@ type writes struct {
 	wake    chan struct{} // signals the link that something may be due
 
 	mu       sync.Mutex
-	waiting  []*request // unsent requests whose callers still wait, or that have just been capped
+	waiting  []*request // unsent requests whose callers still wait
 	underWay map[uint64]*request
 	last     uint64 // the latest request ID
 	outbox   outbox
@@ -158,11 +154,6 @@ func (w *writes) due(now follow.Now) (frames []follow.Frame) {
 		}
 		if q.pending != nil { // the record may predate the parent's statement of a shorter lifetime
 			write.Record.ExpiresAt = min(write.Record.ExpiresAt, w.replica.LatestExpiry(now.Wall))
-			stated := replica.ExpiryAfter(now.Wall, q.sentUnder)
-			if q.capped {
-				write.Record.ExpiresAt = min(write.Record.ExpiresAt, stated)
-			}
-			q.exceeds = write.Record.ExpiresAt > stated
 			q.shortened = q.open == (openExpiry{}) && write.Record.ExpiresAt < q.write.Record.ExpiresAt
 		}
 		frames = append(frames, &write)
@@ -228,11 +219,6 @@ func (w *writes) answered(r *follow.Receipt, now time.Duration) {
 	}
 	if q.pending != nil && q.sentUnder != w.replica.MaxLifetime() {
 		w.repeatLocked(q) // a relay has held the write while the lifetime changed, so the expiry may be wrong
-		return
-	}
-	if invalid, ok := errors.AsType[*rescind.InvalidError](r.Err()); ok && invalid.Field == "expires_at" && q.exceeds {
-		q.capped = true
-		w.waiting = append(w.waiting, q)
 		return
 	}
 	answer := r

@@ -172,7 +172,7 @@ func TestRelayWithWrongClockKnowsNothing(t *testing.T) {
 	child := follow.NewChild(follow.ChildConfig{Name: "relay", Instance: 1})
 	child.Connected(now())
 	for _, f := range []follow.Frame{
-		&follow.Welcome{Version: follow.Version}, &follow.Mark{Loaded: true},
+		&follow.Cluster{}, &follow.Welcome{Version: follow.Version}, &follow.Mark{Loaded: true},
 		&follow.Echo{N: 1, Told: follow.Told{Known: true}},
 	} {
 		if err := child.Step(now(), f); err != nil {
@@ -274,29 +274,5 @@ func TestUseThatAClosingParentRefusesIsUnavailable(t *testing.T) {
 	}
 	if err := w.add(&request{use: new(follow.Use)}, nil); err != nil {
 		t.Errorf("a use after the pause: %v", err)
-	}
-}
-
-func TestALogoutReachesAMemberThatIgnoresTheLongestLifetime(t *testing.T) {
-	for _, callerWaits := range []bool{true, false} {
-		w := testQueue(t)
-		w.replica.NoteLifetime(9*time.Hour, 0)
-		q := logOut(t, w, 20, rescind.AckLocal)
-		if !callerWaits {
-			w.abandon(q)
-		}
-		first := due(t, w, 1)
-		if first.Record.ExpiresAt != replica.ExpiryAfter(0, 9*time.Hour) {
-			t.Fatalf("sent %+v first", first)
-		}
-		answer(w, first, &rescind.InvalidError{Field: "expires_at", Problem: "is too late"}, 1)
-		again := due(t, w, 1)
-		if again == nil || again.Record.ExpiresAt != replica.ExpiryAfter(0, time.Hour) || len(q.answer) != 0 {
-			t.Fatalf("sent %+v after the refusal, and gave the caller %d answers", again, len(q.answer))
-		}
-		answer(w, again, nil, 1)
-		if all, _, _ := w.backlog(); all != 0 {
-			t.Errorf("%d revocations are still pending", all)
-		}
 	}
 }

@@ -106,7 +106,7 @@ func (k Keys) settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error)
 	key := ed25519.NewKeyFromSeed(seed)
 
 	// The certificate carries the public key, and a check value of the digests' key. A follower with a mistake in that
-	// part of its key would find no revocation. Earlier releases send no check value. The other fields are never read.
+	// part of its key would find no revocation. The other fields are never read.
 	check := keys.Derive(k.Digests[:], "feed certificate")
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1),
@@ -129,8 +129,7 @@ func (k Keys) settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error)
 			if len(s.PeerCertificates) == 0 || !peer.Equal(s.PeerCertificates[0].PublicKey) {
 				return ErrForeign
 			}
-			theirs := s.PeerCertificates[0].SubjectKeyId
-			if len(theirs) > 0 && !bytes.Equal(theirs, template.SubjectKeyId) {
+			if !bytes.Equal(s.PeerCertificates[0].SubjectKeyId, template.SubjectKeyId) {
 				return ErrForeign
 			}
 			return nil

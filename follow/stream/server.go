@@ -282,7 +282,7 @@ type Follower struct {
 	Below   int           // the number of its direct and indirect followers, as it reports them
 
 	// Staleness is the lag that the follower reports. Oldest is the most stale among it and its own followers.
-	// Known is false while the follower is loading, and if it uses protocol version 1.
+	// Known is false while the follower is loading.
 	Staleness time.Duration
 	Known     bool
 	Oldest    follow.Oldest

@@ -19,20 +19,17 @@ type Answer struct {
 	Conn  *Conn // the receiver closes it, or sends a Hello on it at once
 }
 
-// Survey asks for offers at up to s.Parents addresses. Successive calls take the addresses in turn. Survey ignores the
-// present connection, and asks its address too, because a balancer there may lead to another parent.
+// Survey asks for offers at up to s.Parents addresses. Successive calls take the addresses in turn. Survey asks the
+// present parent's address too, because a balancer there may lead to another parent.
 //
 // Survey calls answered for each offer, possibly from several goroutines, and returns when all calls have returned.
-// unanswered is the argument for follow.Child.Surveyed.
-func (d *Dialer) Survey(ctx context.Context, s *follow.Survey, _ *Conn, answered func(Answer)) (unanswered bool) {
+func (d *Dialer) Survey(ctx context.Context, s *follow.Survey, answered func(Answer)) {
 	ctx, cancel := context.WithTimeout(ctx, surveyWait)
 	defer cancel()
 	all, _ := d.resolve(ctx) // without addresses there is nobody to ask
-	addresses := d.takeTurn(all, s.Parents)
 
-	closed := make([]bool, len(addresses))
 	var asking sync.WaitGroup
-	for i, address := range addresses {
+	for _, address := range d.takeTurn(all, s.Parents) {
 		asking.Go(func() {
 			conn, err := d.connect(ctx, address)
 			if err != nil {
@@ -42,12 +39,10 @@ func (d *Dialer) Survey(ctx context.Context, s *follow.Survey, _ *Conn, answered
 				answered(Answer{offer, conn})
 				return
 			}
-			closed[i] = ctx.Err() == nil
 			conn.Close()
 		})
 	}
 	asking.Wait()
-	return slices.Contains(closed, true)
 }
 
 // takeTurn returns the next n of the addresses, or all if there are fewer. It reorders its argument.
