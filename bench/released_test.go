@@ -18,13 +18,13 @@ import (
 var releasedDir = flag.String("released.dir", "",
 	"directory named after a released commit, with its program rescind-bench; .ci/compat/lists sets it")
 
-var (
-	commandInUsage = regexp.MustCompile(`(?m)^  ([a-z-]+) `)
-	flagInHelp     = regexp.MustCompile(`(?m)^  (-[\w.-]+)( \S)?`)
-)
+var flagInHelp = regexp.MustCompile(`(?m)^  (-[\w.-]+)( \S)?`)
 
-// releasedNames lists each command, alone and with each result of flagsIn.
+// releasedNames lists each promised command, alone and with each result of flagsIn.
 const releasedNames = "testdata/released.txt"
+
+// promisedCommands are the commands that the manual shows to users. The others may change.
+var promisedCommands = []string{"propagation", "load"}
 
 // flagsIn returns the flags that a command's help shows. A flag that needs a value ends with "=".
 func flagsIn(help string) (flags []string) {
@@ -38,7 +38,7 @@ func flagsIn(help string) (flags []string) {
 	return flags
 }
 
-// TestWriteReleasedList is the part of .ci/compat/lists that asks a release's bench for its commands and flags.
+// TestWriteReleasedList is the part of .ci/compat/lists that asks a release's bench for its flags.
 func TestWriteReleasedList(t *testing.T) {
 	if *releasedDir == "" {
 		t.Skip("run .ci/compat/lists")
@@ -52,8 +52,7 @@ func TestWriteReleasedList(t *testing.T) {
 	}
 
 	var names []string
-	for _, match := range commandInUsage.FindAllStringSubmatch(output(), -1) {
-		commandName := match[1]
+	for _, commandName := range promisedCommands {
 		names = append(names, commandName)
 		for _, flagName := range flagsIn(output(commandName, "-h")) {
 			names = append(names, commandName+" "+flagName)
@@ -62,18 +61,18 @@ func TestWriteReleasedList(t *testing.T) {
 	if !slices.Contains(names, "propagation -json=") {
 		t.Fatalf("the test cannot read the release's help; it has found only %v", names)
 	}
-	releases.AddNames(t, releasedNames, names)
+	releases.WriteNames(t, releasedNames, names)
 }
 
 func TestReleasedCommandsAndFlagsStillExist(t *testing.T) {
-	for name, release := range releases.Names(t, releasedNames) {
+	for _, name := range releases.Names(t, releasedNames) {
 		commandName, flagName, isFlag := strings.Cut(name, " ")
 		c, exists := find([]string{commandName})
 		if exists && isFlag {
 			exists = slices.Contains(flagsIn(helpOf(t, c)), flagName)
 		}
 		if !exists {
-			t.Errorf("release %s has bench %s, which is gone; keep it, and deprecate it", release, name)
+			t.Errorf("bench %s is gone; keep it, or give an upgrade step and delete its line in %s", name, releasedNames)
 		}
 	}
 }
@@ -90,12 +89,4 @@ func helpOf(t *testing.T, c command) string {
 
 	_ = c.run(t.Context(), []string{"-h"}, report.New(c.name)) // The error only says that it has printed the help.
 	return fixtures.ReadText(t, file.Name())
-}
-
-func TestSessionsRefusesFlagsOfBothMeanings(t *testing.T) {
-	c, _ := find([]string{"sessions"})
-	err := c.run(t.Context(), []string{"-callers", "2", "-server", "mariadb"}, report.New(c.name))
-	if err == nil || !strings.Contains(err.Error(), "--callers selects bench issuer, which has no --server") {
-		t.Errorf("the error is %v", err)
-	}
 }

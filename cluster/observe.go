@@ -57,11 +57,6 @@ func (n *Node) Holdings() map[uint32]rescind.Holding { return n.engine().Holding
 // InMemory reports whether Config.Memory is set.
 func (n *Node) InMemory() bool { return n.engine().InMemory() }
 
-// KeepsCounters reports whether every member and follower is known to read a [rescind.Counter]. Only then does an
-// issuer start to record the refreshes of a session in one counter, because earlier releases refuse the refresh tokens
-// of such a session. It does no I/O.
-func (n *Node) KeepsCounters() bool { return n.engine().KeepsCounters() }
-
 // KnowsTime reports whether this machine's wall clock can be trusted. Three things must hold: the node is ready, no
 // majority of the reachable members disagrees with the clock, and the clock has not jumped since it was last compared
 // with the members' clocks. Otherwise a decision that depends on the time, such as whether a token has expired, is

@@ -65,9 +65,8 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 // [Node.Reinstate] lifts it. Like Revoke, it waits for the acknowledgements that ack requires. The receipt's
 // IssuedBefore is the end of the suspension.
 //
-// Suspend returns the same errors as Revoke, and rescind.ErrMemberTooOld if a member runs a release that cannot enforce
-// suspensions. A node that is not ready does not know its members yet, and returns rescind.ErrNotReady. If only a
-// follower or a feed reader runs such a release, Suspend succeeds and the receipt has a warning.
+// Suspend returns the same errors as Revoke. A node that is not ready returns rescind.ErrNotReady. If a reader of the
+// feed does not enforce suspensions, Suspend succeeds and the receipt has a warning.
 func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
 	return n.engine().Suspend(ctx, s, ack)
 }

@@ -270,8 +270,7 @@ func (d *dynamicMembership) observeHeartbeat(now time.Duration, p *peer, b recei
 // An origin is derived from a key, and release 0.1 had no such keys, so a converted data directory gets a new
 // origin. The peers still list the former origin as a member. They would wait Config.ForgetAfter for its heartbeats,
 // and their staleness would grow all that time. So each heartbeat asks them to remove the former origin, by naming it
-// in an Answer with epoch 0. This is safe with earlier releases, which ignore an Answer that is not about their own
-// origin.
+// in an Answer with epoch 0.
 func formerOrigin(cfg *Config) []Answer {
 	if cfg.Former == 0 {
 		return nil

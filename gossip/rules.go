@@ -59,8 +59,7 @@ package gossip
 //
 // By these rules, one list takes effect under each number, and the majorities of successive lists overlap. A proposal
 // that supersedes others skips their numbers. The member configuration carries the count of skipped numbers in the
-// field that otherwise holds the bootstrap vote. Earlier releases ignore that count, follow the proposals of upgraded
-// members, and can bring two lists into effect under one number.
+// field that otherwise holds the bootstrap vote.
 //
 // # Known limits
 //
@@ -87,8 +86,6 @@ package gossip
 //   - If a second process takes the name of a stopped or partitioned member, witnesses never count the first directory
 //     again. Empty it only while a majority of the others count each other. Two such cases among three members can
 //     leave too few witnesses.
-//   - A member of an earlier release follows neither L2 nor L3, so overlapping changes are safe, and sure to converge,
-//     only once all members are upgraded.
 //   - A member of an open cluster that was down when another stopped keeps that member listed for Config.ForgetAfter,
 //     unless a peer relays the Leave or, after a rollback to memory, still reports the departure.
 //   - A removed member that restarts with the old list may keep reporting a change.

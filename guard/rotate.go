@@ -89,24 +89,13 @@ func (g *Guard) planRotation(raw string) (r plannedRotation, err error) {
 	options := shared.Rotations.Repeats
 	options.Now = rescind.MillisOf(time.Now())
 	options.ExpiresAt = r.verified.This().ExpiresAt
-	options.StartsCounters = g.nodesReadCounters()
+	options.StartsCounters = g.logouts.Abilities.HasCounters()
 
 	r.Plan = presented.Plan(g.node, options)
 	if r.IsReplay {
 		return r, shared.Rotations.ErrRetired
 	}
 	return r, nil
-}
-
-// nodesReadCounters reports whether all nodes understand counters, so that a session may get them. A node with the
-// method KeepsCounters answers for its cluster. A node that lacks that method but has Explain, such as the node of
-// package rescindtest, is assumed to understand counters. Any other implementation of Node is assumed not to.
-func (g *Guard) nodesReadCounters() bool {
-	node := &g.logouts.Abilities
-	if node.Counters != nil {
-		return node.Counters.KeepsCounters()
-	}
-	return node.Explainer != nil
 }
 
 // endReplayed ends the session of a replayed token, if the token has one.

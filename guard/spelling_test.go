@@ -212,7 +212,7 @@ func TestSpellingsOfAnEndedTokenAddNoRecords(t *testing.T) {
 	})
 }
 
-// During a rollout, replicas of earlier releases look a token up as it is written.
+// Readers of the feed look a token up as it is written.
 func TestLogoutIsAlsoStoredAsWritten(t *testing.T) {
 	withNode(t, guard.Config{}, func(t *testing.T, g *guard.Guard, node *rescindtest.Node) {
 		for i, end := range []func(context.Context, guard.Claims) error{g.LogoutClaims, g.UseOnce} {

@@ -60,7 +60,7 @@ type Vouched struct {
 	err          error
 
 	// written is the token in the caller's spelling. It is nil if that spelling has the same name as the result of
-	// usualSpelling. Nodes of earlier releases know the token only by its written name, so checks and logouts use both.
+	// usualSpelling. Readers of the feed and older records have only the written name, so checks and logouts use both.
 	written *Vouched
 }
 

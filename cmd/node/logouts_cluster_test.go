@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/cmd/node/config"
 	"rescind/cmd/node/internal/server"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/wiring/config"
 )
 
 // This file has the clusters of TestLogouts, and their faults.

@@ -15,9 +15,9 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/cmd/node/config"
 	"rescind/cmd/node/internal/server"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/wiring/config"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )

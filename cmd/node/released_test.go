@@ -17,20 +17,19 @@ func thisProgram(ctx context.Context, out io.Writer, args ...string) int {
 	return run(ctx, args, strings.NewReader(""), out, out)
 }
 
-// TestReleasedNamesStillWork checks that this source tree offers every name of every release.
+// TestReleasedNamesStillWork checks that this source tree offers every name of the last release.
 func TestReleasedNamesStillWork(t *testing.T) {
 	t.Parallel()
 	today := newSurface(t, "../..", thisProgram)
 	today.listDeclared(".")
-	for name, release := range releases.Names(t, releasedNames) {
+	for _, name := range releases.Names(t, releasedNames) {
 		if !today.offers(name) {
-			t.Errorf("release %s offered %q, which is gone; keep it and mark it as deprecated", release, name)
+			t.Errorf("%q is gone; keep it, or give an upgrade step and delete its line in %s", name, releasedNames)
 		}
 	}
 }
 
-// offers reports whether an entry of a released list still works. It tries commands, flags, values and keys, because
-// the help hides the deprecated ones.
+// offers reports whether an entry of a released list still works. It tries commands, flags, values and keys.
 func (s *surface) offers(entry string) bool {
 	kind, rest, _ := strings.Cut(entry, " ")
 	words := strings.Fields(rest)

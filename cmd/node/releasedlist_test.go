@@ -60,7 +60,7 @@ func TestWriteReleasedList(t *testing.T) {
 		}
 	}
 	if !t.Failed() {
-		releases.AddNames(t, releasedNames, names)
+		releases.WriteNames(t, releasedNames, names)
 	}
 }
 
@@ -89,15 +89,8 @@ func (s *surface) output(args ...string) string {
 	return out.String()
 }
 
-// read returns the first of the files that the source tree has.
-func (s *surface) read(paths ...string) []byte {
-	for _, path := range paths {
-		if data, err := os.ReadFile(filepath.Join(s.source, path)); err == nil {
-			return data
-		}
-	}
-	s.t.Fatalf("%s has none of %v", s.source, paths)
-	return nil
+func (s *surface) read(path string) []byte {
+	return []byte(fixtures.ReadText(s.t, filepath.Join(s.source, path)))
 }
 
 // matches returns the groups of every match of pattern in text, in which ^ and $ stand for the ends of a line.
@@ -115,9 +108,8 @@ func (s *surface) listCommands(path []string, parentHelp string) {
 	for _, m := range matches(`^ +(?:-\w, )?(--?[a-z][\w-]*)(?: (\w+))?(?:$|\s\s)`, help) {
 		s.add("flag", name, m[1], m[2])
 	}
-	// Commands stand in a table, or in an error message such as "use 'keys generate' or 'keys list'".
-	for _, m := range matches(`^  ([a-z][a-z-]*) +\S|(?:use|,|or) '`+name+` ([a-z]+)'`, help) {
-		if sub := m[1] + m[2]; sub != "rescind" && sub != "help" && !slices.Contains(path, sub) {
+	for _, m := range matches(`^  ([a-z][a-z-]*) +\S`, help) {
+		if sub := m[1]; sub != "rescind" && sub != "help" && !slices.Contains(path, sub) {
 			s.listCommands(append(slices.Clone(path), sub), help)
 		}
 	}
@@ -209,16 +201,15 @@ func (s *surface) listHelmValues(prefix string, values map[string]any) {
 	}
 }
 
-// listSource lists what the OpenAPI document leaves out: the members of --json output, the routes of 'dev', the
+// listSource lists what the OpenAPI document leaves out: the members of --json output, the
 // environment variables of the client commands, and the names of findings.
 func (s *surface) listSource(dir string) {
 	comment := regexp.MustCompile(`// .*`)
 	patterns := map[string]*regexp.Regexp{
 		"member":   regexp.MustCompile(`json:"(\w+)`),
-		"pattern":  regexp.MustCompile(`"([A-Z]+ /demo/\w+)"`),
 		"variable": regexp.MustCompile(`"(RESCIND_\w+)"`),
 		"finding": regexp.MustCompile(
-			`"([a-z-]+)",\s+(?:Notice|Warning|Critical)|(?:down|deprecatedFinding)\("([a-z-]+)"|` +
+			`"([a-z-]+)",\s+(?:Notice|Warning|Critical)|down\("([a-z-]+)"|` +
 				`"([a-z-]+)": \{\s+severity:`), // The last form is a row in the tables of package diagnosis.
 	}
 	err := filepath.WalkDir(filepath.Join(s.source, dir), func(path string, d fs.DirEntry, err error) error {
@@ -245,7 +236,7 @@ func (s *surface) listSource(dir string) {
 // listMetrics lists the names, types and labels of the generated reference, which another test holds against the
 // node's registry.
 func (s *surface) listMetrics() {
-	page := s.read("docs/reference/metrics.md", filepath.Join("docs", "metrics.md")) // its first location
+	page := s.read("docs/reference/metrics.md")
 	for _, m := range matches("^\\| `(rescind_\\w+)` \\| (\\w+) \\| (.*?) \\|", string(page)) {
 		s.add("metric", m[1], m[2])
 		for _, label := range matches(`\w+`, m[3]) {

@@ -1,13 +1,11 @@
 package server
 
 import (
-	"encoding/json"
+	"crypto/rand"
 	"flag"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +20,7 @@ import (
 
 var (
 	drills    = flag.Bool("drills", false, "run the drills: upgrade, change of the key, disaster recovery")
-	drillFrom = flag.String("drills.from", "", "upgrade from this earlier binary to the sources, not from them onwards")
+	drillFrom = flag.String("drills.from", "", "the binary of the last release, from which TestDrillUpgrade starts")
 )
 
 // drill is a cluster under load. Nodes 0 to 2 are members, node 3 is a relay that follows them, and node 4 follows the
@@ -109,37 +107,34 @@ func (d *drill) refuses(logouts []drillLogout) {
 	d.Note("all nodes refuse all %d tokens that were logged out", len(logouts))
 }
 
-// nextRelease builds the program with the versions of both protocols raised by one.
-func nextRelease(t *testing.T) string {
-	w := workspace{t: t, dir: t.TempDir()}
-	number := regexp.MustCompile(`(?m)^(const Version|\tVersion) += \d+$`)
-	replaced := map[string]string{}
-	for _, path := range []string{"../../gossip/internal/wire/version.go", "../../follow/frame.go"} {
-		source := fixtures.ReadText(t, path)
-		if !number.MatchString(source) {
-			t.Fatalf("there is no version in %s", path)
+// exchangeBans bans a user at each node in turn, and lifts that ban at the next one. All nodes must follow both times.
+func (d *drill) exchangeBans() {
+	for i, n := range d.nodes {
+		user := rand.Text()
+		path := "POST /v1/subjects/" + user
+		wantEverywhere := func(status int, text string) {
+			for _, other := range d.nodes {
+				d.awaitReply(other, "GET /v1/check", d.mint(user), status, text)
+			}
 		}
-		w.write(filepath.Base(path), number.ReplaceAllString(source, "$0 + 1"))
-		replaced[path] = w.file(filepath.Base(path))
-	}
-	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
-	launch.Must(t, err)
-	w.write("overlay.json", string(overlay))
 
-	program := w.file("rescind-next")
-	launch.Run(t, exec.Command("go", "build", "-overlay", w.file("overlay.json"), "-o", program, "rescind/cmd/node"))
-	return program
+		n.Expect("a ban", n.Send(path+"/suspend?ack=all", site.AdminToken), http.StatusCreated)
+		wantEverywhere(http.StatusUnauthorized, `"suspended"`)
+
+		next := d.nodes[(i+1)%len(d.nodes)]
+		next.Expect("a reinstatement", next.Send(path+"/reinstate?ack=all", site.AdminToken), http.StatusCreated)
+		wantEverywhere(http.StatusOK, "")
+	}
 }
 
 func TestDrillUpgrade(t *testing.T) {
 	needDrills(t)
+	if *drillFrom == "" {
+		t.Skip("needs the last release; run .ci/nightly upgrade")
+	}
 	old := *drillFrom
 	next := launch.Rescind(t)
-	if old == "" {
-		old = next
-		next = nextRelease(t)
-	}
-	for name, settings := range map[string][]string{"named": namedMembers, "open": nil} {
+	for name, settings := range map[string][]string{"named": namedMembers, "open": {"--checks.on-stale", "serve"}} {
 		t.Run(name, func(t *testing.T) {
 			d := newDrill(t, old, slices.Concat(settings, strictOneTime)...)
 			d.raceOneTimeTokens()
@@ -149,23 +144,16 @@ func TestDrillUpgrade(t *testing.T) {
 			d.replace(next, 4, 0, 1)
 			d.load.awaitFresh()
 			d.raceOneTimeTokens()
-			peers := d.load.view(0).Members
-			if len(peers) != 2 {
-				t.Fatalf("the peers of n0 are %+v", peers)
-			}
-			// A released binary may speak the same protocol version as the sources.
-			if *drillFrom == "" && peers[0].Protocol != peers[1].Protocol+1 {
-				t.Errorf("n0 does not speak the new version with n1 and the old one with n2: %+v", peers)
-			}
+			d.exchangeBans()
 
 			d.replace(next, 2, 3)
-			d.Observe(6*time.Second, d.load.awaitProgress) // By then, broadcasts are upgraded too.
 			d.load.awaitFresh()
 			d.raceOneTimeTokens()
 			d.load.logStaleness("upgrade")
 
 			d.replace(old, 4, 0, 1)
 			d.load.awaitFresh()
+			d.exchangeBans()
 			d.replace(old, 2, 3)
 			d.load.logStaleness("downgrade")
 			d.refuses(d.load.stop())

@@ -99,7 +99,7 @@ func releasedSettings(t *testing.T, role string) []string {
 }
 
 // TestReleasedSettingsStillServe gives 'config check' and 'serve' what each release has printed of its settings. Only
-// the addresses and the cluster's name are replaced.
+// the addresses and the cluster's name are replaced, and the upgrade steps are taken.
 func TestReleasedSettingsStillServe(t *testing.T) {
 	t.Parallel()
 	w := newWorkspace(t)
@@ -114,7 +114,7 @@ func TestReleasedSettingsStillServe(t *testing.T) {
 	roots.AppendCertsFromPEM([]byte(w.read("cert.pem")))
 	verifying := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
 
-	releases.Names(t, filepath.Join(releasedLists, "names.txt")) // This fails unless .ci/compat/lists saw every release.
+	releases.Names(t, filepath.Join(releasedLists, "names.txt")) // This fails unless .ci/compat/lists has run.
 	for _, releasedRole := range releasedRoles {
 		role := releasedRole.name
 		printed := releasedSettings(t, role)
@@ -131,6 +131,7 @@ func TestReleasedSettingsStillServe(t *testing.T) {
 				fixtures.ReplaceFile(t, w.file(name), strings.NewReplacer("127.0.0.1:4222", nats, "127.0.0.1:7947", parent,
 					"127.0.0.1:4318", collector.Listener.Addr().String(), "rescind-data", name+"-data",
 					"database.url", name+".url",
+					"metrics:\n  deprecated: true # default\n", "", // The changelog has this upgrade step.
 				).Replace(fixtures.ReadText(t, path)))
 				outputIn(t, w.dir, launch.Rescind(t), "config", "check", "--config", name)
 				addr := launch.FreeAddr(t)

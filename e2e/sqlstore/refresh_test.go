@@ -61,9 +61,7 @@ func guardOf(t *testing.T, node guard.Node, retry bool) *guard.Guard {
 // openWithSilentPeer opens a replica beside another. Without gossip, neither acknowledges the other's records.
 func openWithSilentPeer(t *testing.T, d *sqltest.Database, changes ...func(*cluster.Config)) replica {
 	open(t, d)
-	r := open(t, d, changes...)
-	fixtures.Eventually(t, "the replica keeps counters", r.KeepsCounters)
-	return r
+	return open(t, d, changes...)
 }
 
 func TestRotateWaitsForReplicasOnlyToEndASession(t *testing.T) {
@@ -96,7 +94,6 @@ func TestRotateAtAFollowerWaitsOnlyForTheCommit(t *testing.T) {
 			Logger:  r.log.logger(),
 		}))(t)
 		defer f.Close()
-		fixtures.Eventually(t, "the follower keeps counters", f.KeepsCounters)
 
 		g := guardOf(t, f, false)
 		wantNoWait(t, "a rotation", func() { must(g.Rotate(t.Context(), mintRefresh(t, rand.Text(), 5*time.Minute)))(t) })

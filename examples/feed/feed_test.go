@@ -42,8 +42,7 @@ feed = Feed(sys.argv[2:], sys.argv[1], sessions=["own"])
 feed.start()
 if not feed.ready.wait(60): sys.exit(feed.trouble)
 for line in sys.stdin:
-    header, claims = json.loads(line)
-    print(json.dumps([feed.refuses(header, claims), feed.staleness()]), flush=True)
+    print(json.dumps([feed.refuses_token(line.strip()), feed.staleness()]), flush=True)
 `
 
 func needPython(t *testing.T) {
@@ -82,7 +81,7 @@ with tempfile.NamedTemporaryFile("w") as key:
     key.flush()
     feed = rescind_feed.Feed(["http://127.0.0.1:1"], key.name)
 try:
-    sys.exit(f"it knows that a token is revoked or not: {feed.refuses({}, {'iss': 'i', 'jti': 'a'})}")
+    sys.exit(f"it knows that a token is revoked or not: {feed.refuses_token('e30.e30.')}")
 except rescind_feed.NotReady:
     pass
 pauses = []
@@ -126,10 +125,19 @@ func startReader(t *testing.T, key string, nodes ...string) *reader {
 	return &reader{t, in, bufio.NewScanner(out)}
 }
 
+// unsigned returns a token without a signature, which the reader does not look at.
+func unsigned(header, claims map[string]any) string {
+	text, err := (&jwt.Token{Header: header, Claims: jwt.MapClaims(claims)}).SigningString()
+	if err != nil {
+		panic(err)
+	}
+	return text + "."
+}
+
 // ask returns whether the reader refuses a token, and how many seconds it may be behind.
 func (r *reader) ask(header, claims map[string]any) (refuses bool, staleness float64) {
 	r.t.Helper()
-	if err := json.NewEncoder(r.in).Encode([]any{header, claims}); err != nil {
+	if _, err := fmt.Fprintln(r.in, unsigned(header, claims)); err != nil {
 		r.t.Fatal(err)
 	}
 	if !r.out.Scan() {

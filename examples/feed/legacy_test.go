@@ -42,14 +42,17 @@ func TestLegacyRecordsInPython(t *testing.T) {
 	if err := os.WriteFile(file, []byte(keys.FollowerText()), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	tokenOf := func(user string) string {
+		return unsigned(map[string]any{}, map[string]any{"iss": "i", "jti": "a", "sub": user})
+	}
 	out, err := exec.CommandContext(t.Context(), python, "-B", "-c", `
 import sys
 from rescind_feed import Feed, connect
 feed = Feed(sys.argv[2:], sys.argv[1])
 feed._ask(connect(sys.argv[2]))
 feed.ready.set()
-assert feed.refuses({}, {"iss": "i", "jti": "a", "sub": "alice"})
-assert not feed.refuses({}, {"iss": "i", "jti": "a", "sub": "bob"})
+assert feed.refuses_token("`+tokenOf("alice")+`")
+assert not feed.refuses_token("`+tokenOf("bob")+`")
 feed._forget(1 << 50)
 assert feed._legacy is not None
 feed._forget(1 << 51)

@@ -455,22 +455,10 @@ class Feed:
         parts = token.split(".")
         if len(parts) != 3:
             raise ValueError("a signed token has three parts; of an encrypted token, pass the token inside")
-        header, payload = (base64.urlsafe_b64decode(part + "==") for part in parts[:2])
-        return self._refuses(parse(header), parse(payload), derived(".".join(parts[:2]).encode()), kid, payload)
+        header_json, payload = (base64.urlsafe_b64decode(part + "==") for part in parts[:2])
+        header, claims = parse(header_json), parse(payload)
+        derived_id = derived(".".join(parts[:2]).encode())
 
-    def refuses(self, header: Mapping[str, Any], claims: Mapping[str, Any]) -> bool:
-        """Deprecated: use refuses_token.
-
-        A token without jti is revoked under a hash of its text, which the decoded claims do not give.
-        This method raises ValueError for such a token, unless another name shows it to be revoked.
-        """
-        refused = self._refuses(parse(json.dumps(dict(header))), parse(json.dumps(dict(claims), default=str)), "", "")
-        if not refused and "jti" not in claims:
-            raise ValueError("the token has no jti, so only its text tells whether it is revoked; call refuses_token")
-        return refused
-
-    def _refuses(self, header: Mapping[str, Any], claims: Mapping[str, Any], derived_id: str, kid: str,
-                 payload: bytes = b"") -> bool:
         ready = self.ready.is_set()  # before the look-ups, which could otherwise miss the first records
         try:
             token = Token(self._issuer_of(claims), header, claims, derived_id, kid)
@@ -479,7 +467,7 @@ class Feed:
         except Malformed:
             return True
         for name in filter(self._covered, token.names()):
-            if not (payload and self._narrowed(name)) or any(map(self._covered, token.narrow_names(name, payload))):
+            if not self._narrowed(name) or any(map(self._covered, token.narrow_names(name, payload))):
                 return True
         if any(self._covered(name) and any(map(self._covered, token.halves(name))) for name in token.exceptions()):
             return True

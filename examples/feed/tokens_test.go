@@ -9,7 +9,7 @@ import (
 func TestTokenVectorsInPython(t *testing.T) {
 	needPython(t)
 	out, err := exec.CommandContext(t.Context(), python, "-B", "-c", `
-import base64, json, sys, tempfile
+import json, sys, tempfile
 from rescind_feed import Feed, Issuer, decision_end
 published = json.load(open("../../docs/reference/tokens.json"))
 kid = published["jwks"]["keys"][0]["kid"]
@@ -27,12 +27,6 @@ with tempfile.NamedTemporaryFile("w") as key:
         if "decisions" in v and [decision_end(int(r[32:48], 16)) for r in v["records"]] != [
                 d["end"] for d in v["decisions"]]:
             wrong.append(f"{v['name']}: wrong end")
-        if v["name"] == "no jti":
-            header, claims = (json.loads(base64.urlsafe_b64decode(p + "==")) for p in v["token"].split(".")[:2])
-            try:
-                wrong.append(f"refuses answers {feed.refuses(header, claims)} for a token without jti")
-            except ValueError:
-                pass
 sys.exit("\n".join(wrong) or None)
 `).CombinedOutput()
 	if err != nil {

@@ -40,15 +40,9 @@ func awaitRetired(t *testing.T, g *guard.Guard, raw string) {
 	})
 }
 
-func awaitCounters(t *testing.T, g *guard.Guard) {
-	t.Helper()
-	fixtures.Eventually(t, "all nodes read counters", g.Node().(interface{ KeepsCounters() bool }).KeepsCounters)
-}
-
 // rotateBySession shows that the counters of a rotation at one node retire an older token at another.
 func rotateBySession(t *testing.T, session string, here, there *guard.Guard) {
 	t.Helper()
-	awaitCounters(t, here)
 	older, used := refreshOf(session, time.Hour), refreshOf(session, 15*time.Minute)
 	rotate(t, here, used, nil)
 	awaitRetired(t, there, used)
@@ -66,7 +60,6 @@ func TestCountersSurviveATotalRestart(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, used := start(t, environ...), refreshOf("phone", 15*time.Minute)
-			awaitCounters(t, r.Guard)
 			rotate(t, r.Guard, used, nil)
 			r.stop(t)
 			r = start(t, environ...)
@@ -84,7 +77,6 @@ func TestRotateSucceedsWhileJetStreamIsDown(t *testing.T) {
 	defer server.Shutdown()
 	r := start(t, withKey, "RESCIND_NATS_URL="+server.ClientURL(), "RESCIND_STORE_KIND=jetstream",
 		"RESCIND_CLUSTER_JOIN_TIMEOUT=100ms", "RESCIND_CHECKS_ON_STALE=serve")
-	awaitCounters(t, r.Guard)
 	server.Shutdown()
 	for session, age := range map[string]time.Duration{"counted": 15 * time.Minute, "young": 0} {
 		raw := refreshOf(session, age)

@@ -38,14 +38,13 @@ func check(t *testing.T, err error) {
 func TestAVariableThatNeedsAutoNamesThatImport(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	for name, value := range map[string]string{
-		"RESCIND_ADMIN_ADDR":         "127.0.0.1:0",
-		"RESCIND_ADMIN_TOKEN_FILE":   dir,
-		"RESCIND_METRICS_DEPRECATED": "false",
-		"RESCIND_DATA_DIR":           dir,
-		"RESCIND_STORE_KIND":         "jetstream",
-		"RESCIND_STORE_STREAM":       "log",
-		"RESCIND_CLUSTER_FOLLOW":     "127.0.0.1:1",
-		"RESCIND_FOLLOW_KEY_FILE":    dir,
+		"RESCIND_ADMIN_ADDR":       "127.0.0.1:0",
+		"RESCIND_ADMIN_TOKEN_FILE": dir,
+		"RESCIND_DATA_DIR":         dir,
+		"RESCIND_STORE_KIND":       "jetstream",
+		"RESCIND_STORE_STREAM":     "log",
+		"RESCIND_CLUSTER_FOLLOW":   "127.0.0.1:1",
+		"RESCIND_FOLLOW_KEY_FILE":  dir,
 	} {
 		for _, db := range []*sql.DB{nil, new(sql.DB)} {
 			cfg := configWith(map[string]string{name: value})

@@ -35,7 +35,7 @@ const (
 var databaseAdvice = map[string]advice{
 	"transport-down":    {severity: Warning, meaning: slowerLogouts},
 	"nats-login":        {severity: Warning, meaning: slowerLogouts},
-	"turned-away":       {severity: Warning, meaning: slowerLogouts, do: "Upgrade the replicas of earlier releases."},
+	"turned-away":       {severity: Warning, meaning: slowerLogouts},
 	"members-same-name": replicaAdvice["members-same-name"],
 	"stale":             {do: fixDatabase},
 	"undecided":         {do: fixDatabase},

@@ -165,9 +165,8 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 	engine.ReasonStoreRollup: {
 		severity: Warning,
 		when:     "The JetStream stream allows rollups, which erase records.",
-		meaning: "An earlier version created the stream with rollups allowed. The nodes turn them off once no node " +
-			"runs that version.",
-		do: "Finish the upgrade. If this persists, see the log, or run: nats stream edit --no-allow-rollup.",
+		meaning:  "An earlier version created the stream with rollups allowed, and the nodes have not turned them off.",
+		do:       "If this persists, see the log, or run: nats stream edit --no-allow-rollup.",
 	},
 	engine.ReasonMerged: {
 		severity: Warning,

@@ -35,7 +35,7 @@ type claims struct {
 	RefreshLifetime   time.Duration `json:"refresh_lifetime_ns,omitempty"`
 	RefreshWindow     time.Duration `json:"refresh_window_ns,omitempty"`
 
-	// A node of an older release omits the fields below.
+	// Texts that older releases have stored lack the fields below.
 	LenientClaims bool     `json:"lenient_claims,omitempty"`
 	RequireClaims []string `json:"require_claims,omitempty"`
 	RefuseClaims  []string `json:"refuse_claims,omitempty"`

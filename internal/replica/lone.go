@@ -195,9 +195,6 @@ func (*Lone) ClocksAhead() time.Duration { return 0 }
 // RecentPause reports no pause, because no other node can write during one.
 func (*Lone) RecentPause() (began, ended time.Duration, ok bool) { return 0, 0, false }
 
-// KeepsCounters returns true, because no older node reads the list.
-func (*Lone) KeepsCounters() bool { return true }
-
 // Alive returns a context that ends when the node is closed.
 func (n *Lone) Alive() context.Context { return n.alive }
 

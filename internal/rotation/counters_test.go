@@ -116,7 +116,7 @@ func TestASessionStartsNoCountersBesideOldNodes(t *testing.T) {
 	held := w.mint(r)
 	w.wait(time.Hour)
 	plan := held.Plan(r.list, Options{Now: w.clock(r), Grace: grace})
-	if plan.Retire.Counter != 0 || len(plan.Before) != 0 || plan.Advice != adviceOldNodes {
+	if plan.Retire.Counter != 0 || len(plan.Before) != 0 || plan.Advice != adviceNoCounters {
 		t.Errorf("the plan is %+v", plan)
 	}
 }

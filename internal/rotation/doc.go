@@ -24,11 +24,6 @@
 // one, gets a record of its own until that token expires. Whenever Plan is in doubt, it lets a token pass, because a
 // wrong order would take an honest client for a thief.
 //
-// # Earlier releases
-//
-// Release 0.5 reads only the tokens' own records. Release 0.6 also reads "newest" and "uses", so no value of
-// those two may make that release refuse an honest token. The tests run the rules of both beside the present ones.
-//
 // # Difference from package issuer
 //
 // Rescind's own issuer writes a generation into each token, and answers a repeat with the same successor. Here the

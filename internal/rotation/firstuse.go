@@ -2,7 +2,6 @@ package rotation
 
 import (
 	"cmp"
-	"time"
 
 	"rescind"
 )
@@ -28,7 +27,7 @@ func (f firstUse) plan() Plan {
 		return Plan{Retire: new(t.OwnRecord(f.options.Now, f.options.ExpiresAt)), Advice: adviceNoSession}
 
 	case !f.options.StartsCounters && s == session{}:
-		return Plan{Retire: new(t.OwnRecord(f.options.Now, f.options.ExpiresAt)), Advice: adviceOldNodes}
+		return Plan{Retire: new(t.OwnRecord(f.options.Now, f.options.ExpiresAt)), Advice: adviceNoCounters}
 
 	case t.Stated == 0:
 		return f.withOwnRecord(adviceNoIat)
@@ -61,12 +60,6 @@ func (f firstUse) usedAt() rescind.Millis {
 	afterPrevious := max(f.session.uses.last, f.token.Dated) + 1
 	latest := f.options.Now.Add(rescind.MaxClockSkew)
 	return max(f.options.Now, f.token.Dated, min(afterPrevious, latest))
-}
-
-// successorIat estimates the iat of the token's successor, if the application has declared any backdating.
-func (f firstUse) successorIat() time.Duration {
-	age := f.options.Now.Time().Sub(f.token.Minted.Time())
-	return (f.token.iat() + age).Truncate(time.Second)
 }
 
 // hasAged reports whether a whole grace period has passed since the given time, even if that time comes from another
@@ -155,27 +148,10 @@ func (f firstUse) asSample() Plan {
 
 	at := f.usedAt()
 	next := newest{iat: previous.iat, fingerprint: noToken, generation: s.newest.generation.next()}
-	if f.options.RetryUntilUsed {
-		// The token's successor must be clearly newer than next. Release 0.6 would otherwise give it a record of its
-		// own, and take a parallel tab that arrives before that record for a second chain.
-		next.iat = min(next.iat, f.successorIat()-sameAge-f.options.Grace)
-	}
-
-	// The counter "newest" must not fall behind an iat that this token has copied. The next copy would otherwise look like
-	// a second chain.
-	hidesCopiedIat := f.token.iat() == previous.iat && next.iat < previous.iat
-
-	switch {
-	case s.admits(next) && !hidesCopiedIat:
+	if s.admits(next) {
 		plan := f.advanceNewest(next, at)
 		plan.Before = append(plan.Before, f.sampleRecord())
 		return plan
-
-	case !f.options.RetryUntilUsed && s.knowsNewestUse() && f.isNearAGap(s.uses.first):
-		// Release 0.6 reads no sample, and takes any backdated token for old once uses.first is a minute old. If it
-		// does so with the successor, a parallel tab passes only by this token's own record. The next sample advances
-		// uses.first, so this record is rare.
-		return f.withOwnRecord("")
 	}
 	return Plan{Retire: new(f.sampleRecord()), Before: f.noteLastUse(at)}
 }

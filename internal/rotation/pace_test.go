@@ -150,11 +150,9 @@ func TestASlowTabPassesAmongSamples(t *testing.T) {
 			held := w.refreshEvery(heldFor, 1, repeated)
 			for range 10 {
 				held = w.refreshEvery(time.Second, 1, held)
-				for _, at := range []release{thisRelease, release06} {
-					if w.plan(&replica{list: w.replicas[0].list, release: at}, repeated).IsReplay {
-						t.Fatalf("a token that was held for %v cannot be repeated %v after its use",
-							heldFor, w.sinceUse(w.replicas[0], repeated))
-					}
+				if w.plan(w.replicas[0], repeated).IsReplay {
+					t.Fatalf("a token that was held for %v cannot be repeated %v after its use",
+						heldFor, w.sinceUse(w.replicas[0], repeated))
 				}
 			}
 		}
@@ -170,33 +168,6 @@ func TestASlowTabPassesBeforeItsSuccessorsSampleHasAged(t *testing.T) {
 	successor := w.honestRefresh(here, repeated, "a first use")
 	w.honestRefresh(lagging, successor, "an immediate refresh")
 	w.honestRefresh(lagging, repeated, "a slow tab")
-}
-
-func TestAParallelTabPassesAtRelease06AfterSamples(t *testing.T) {
-	w := newPunctualWorld(t, freshIat, true)
-	held := w.refreshEvery(time.Second, 100, w.useUpQuickRecords())
-	w.wait(time.Hour)
-	w.setAll(release06)
-
-	w.honestRefresh(w.replicas[0], held, "a first use")
-	w.deliver(len(w.replicas)) // Only the first record arrives.
-	w.honestRefresh(w.replicas[1], held, "a parallel tab")
-}
-
-// An issuer that backdates iat makes a session's first token the newest at once. Its quick successors are then too
-// close to replace it, even if one is held for long.
-func TestASlowTabPassesAfterARefreshAtRelease06(t *testing.T) {
-	w := newPunctualWorld(t, undeclaredIat, false)
-	upgraded, older := w.replicas[0], w.replicas[1]
-	repeated := w.refreshEvery(time.Second, 1, w.useUpQuickRecords())
-	older.release = release06
-
-	w.wait(time.Hour)
-	successor := w.honestRefresh(upgraded, repeated, "a first use")
-	w.wait(time.Second)
-	w.honestRefresh(older, successor, "an immediate refresh")
-	w.wait(time.Second)
-	w.honestRefresh(older, repeated, "a slow tab")
 }
 
 // An issuer whose clock is behind makes a session's tokens look older than they are, so that one can be too close to
@@ -224,9 +195,7 @@ func TestACopiedIatKeepsItsRecordsAtAnyPace(t *testing.T) {
 			w := newPunctualWorld(t, copiedIat, retry)
 			held := w.refreshEvery(time.Second, 20, w.useUpQuickRecords())
 
-			w.setAll(release06)
 			held = w.refreshEvery(pause, 2, held)
-			w.setAll(thisRelease)
 			held = w.refreshEvery(time.Second, 100, held)
 
 			w.refreshEvery(time.Second, 1, held)
@@ -237,21 +206,25 @@ func TestACopiedIatKeepsItsRecordsAtAnyPace(t *testing.T) {
 	}
 }
 
-func TestQuickClientsStayDuringARollout(t *testing.T) {
+// Some of the sessions begin with the records of an earlier release.
+func TestQuickClientsStay(t *testing.T) {
 	eachSeed(t, *seeds/4, func(t *testing.T, seed uint64) {
 		w := newWorld(t, seed, freshIat, freshIat, copiedIat, backdatedIat, undeclaredIat)
 		w.reorders = w.IntN(2) == 0
 		old := pick(w, thisRelease, release06, release06, release05)
 		w.setAll(old)
 		if old == release06 && w.dating == undeclaredIat && w.skew() > grace {
-			w.agreeOnTime() // docs/reference/upgrade.md asks for IssuedAtOffset before this rollout.
+			w.agreeOnTime() // That release needs IssuedAtOffset if clocks differ this much.
 		}
 		slowest := pick(w, time.Second, 15*time.Second, 45*time.Second, 2*time.Minute)
 
 		held := w.mint(w.anyReplica())
+		upgradeAt := w.IntN(30)
 		for step := range 60 {
 			w.wait(pick(w, 0, w.upTo(slowest), w.upTo(slowest), slowest))
-			w.anyReplica().release = pick(w, old, thisRelease, thisRelease) // The rollout may be rolled back.
+			if step == upgradeAt {
+				w.setAll(thisRelease)
+			}
 			if held.IsRetired(w.replicas[0].list) {
 				t.Fatal("an unused token is retired")
 			}

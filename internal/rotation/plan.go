@@ -19,7 +19,7 @@ type Options struct {
 	// RetryUntilUsed lets a repeat pass after Grace too, until another token of the session has been used.
 	RetryUntilUsed bool
 
-	// StartsCounters reports that all nodes read counters. A session that has counters keeps them in any case.
+	// StartsCounters reports that the node stores counters. A session that has counters keeps them in any case.
 	StartsCounters bool
 }
 
@@ -219,8 +219,8 @@ const (
 		"RetryUntilUsed has no effect; give all tokens of a login the same random sid"
 	adviceNoIat = costsARecord + "a refresh token has no iat, or the iat of its predecessor; " +
 		"set iat to the current time in each token"
-	adviceOldNodes = costsARecord + "a node is not known to read counters; RetryUntilUsed then has no effect; " +
-		"upgrade all members and followers, and let any wrapper embed the node's own type"
+	adviceNoCounters = costsARecord + "the node is not known to store counters; RetryUntilUsed then has no effect; " +
+		"let any wrapper embed the node's own type"
 	adviceBackdated = "ended a session whose refresh token was issued before the session's last refresh; " +
 		"if you backdate iat, set guard.Config.Issuer.IssuedAtOffset"
 )

@@ -41,7 +41,7 @@ func TestHonestClientsStayAndReplaysAreCaught(t *testing.T) {
 	})
 }
 
-// These are the replays that docs/reference/upgrade.md says RetryUntilUsed misses during a rollout from 0.5.
+// RetryUntilUsed misses these replays if some uses are stored without counters, as release 0.5 stores them.
 func TestTheReplaysThatARolloutHides(t *testing.T) {
 	w := newWorld(t, 1, freshIat)
 	w.retry = true

@@ -1,6 +1,6 @@
 package rotation
 
-// This file keeps the rules of earlier releases, which run beside this one during a rollout. Do not change them.
+// This file keeps the rules of earlier releases, which have stored records that this one must read. Do not change them.
 
 import (
 	"cmp"

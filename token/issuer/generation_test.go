@@ -1,7 +1,6 @@
 package issuer
 
 import (
-	"encoding/json"
 	"slices"
 	"testing"
 	"time"
@@ -10,14 +9,15 @@ import (
 	"rescind/token/internal/names"
 )
 
-// refreshedByEarlierRelease reports whether a release without counters would refresh the token of p. Those releases
-// decode the claim names.SessionAudience into a slice, and refuse the token if that fails.
-func (w *world) refreshedByEarlierRelease(p Pair) bool {
-	var claims struct {
-		Audience []string `json:"urn:rescind:aud"`
+// setCounters lets the issuer see its node with or without counters.
+func (w *world) setCounters(hasCounters bool) {
+	w.issuer.node.Explainer = nil
+	if hasCounters {
+		w.issuer.node.Explainer = w.node
 	}
-	return json.Unmarshal(w.refreshToken(p).Claims(), &claims) == nil
 }
+
+func (w *world) hasGeneration(p Pair) bool { return w.refreshToken(p).Claim(names.Generation) != nil }
 
 func TestASessionHasOneRecord(t *testing.T) {
 	w := newWorld(t, func(c *Config) { c.Audience = []string{testAudience, "other"} })
@@ -39,30 +39,33 @@ func TestASessionHasOneRecord(t *testing.T) {
 	}
 }
 
-// A session begins while a node reads no counters, and goes on after the upgrade and after a downgrade. Each of its
+// A session begins on a node without counters, and goes on at nodes with and without them. Each of its
 // tokens is a retry until its successor is used, and ends the session afterwards.
 func TestEveryOlderTokenEndsAnUpgradedSession(t *testing.T) {
-	outdated := []bool{true, true, false, false, false, true, false}
-	for stolen := range len(outdated) - 1 {
+	hasCounters := []bool{false, false, true, true, true, false, true}
+	for stolen := range len(hasCounters) - 1 {
 		w := newWorld(t, nil)
-		w.node.Outdated = true
+		w.setCounters(false)
 		chain := []Pair{w.login(t, LoginOptions{})}
-		for k, old := range outdated {
-			w.node.Outdated, w.now = old, w.now.Add(time.Minute)
+		for k, has := range hasCounters {
+			w.setCounters(has)
+			w.now = w.now.Add(time.Minute)
 			next := w.refresh(t, chain[k])
-			w.retry(t, w.peer(t), chain[k], next)
-			if got, want := w.refreshedByEarlierRelease(next), k < 2; got != want {
-				t.Fatalf("an earlier release refreshes token %d: %v, want %v", k+1, got, want)
+			peer := w.peer(t)
+			peer.node = w.issuer.node
+			w.retry(t, peer, chain[k], next)
+			if got, want := w.hasGeneration(next), k >= 2; got != want {
+				t.Fatalf("token %d has a generation: %v, want %v", k+1, got, want)
 			}
 			chain = append(chain, next)
 		}
-		// Three tokens had no generation. The fourth has a record too, for earlier releases. The rest share one.
+		// Three tokens had no generation. The fourth has a record too. The rest share one.
 		if len(w.node.Records) != 5 {
 			t.Errorf("%d records", len(w.node.Records))
 		}
 		_, err := w.issuer.Refresh(t.Context(), chain[stolen].RefreshToken)
 		wantError(t, err, token.ErrReused)
-		w.wantEnded(t, true, chain[len(outdated)])
+		w.wantEnded(t, true, chain[len(hasCounters)])
 	}
 }
 
@@ -70,13 +73,13 @@ func TestEveryOlderTokenEndsAnUpgradedSession(t *testing.T) {
 func TestSuccessorsOfBothFormsAreOneToken(t *testing.T) {
 	for _, userIsCounted := range []bool{false, true} {
 		w := newWorld(t, nil)
-		w.node.Outdated = true
+		w.setCounters(false)
 		p := w.login(t, LoginOptions{})
-		w.node.Outdated = !userIsCounted
+		w.setCounters(userIsCounted)
 		user := w.refresh(t, p)
-		w.node.Outdated = userIsCounted
+		w.setCounters(!userIsCounted)
 		thief := w.refresh(t, p)
-		w.node.Outdated = !userIsCounted
+		w.setCounters(userIsCounted)
 		w.refresh(t, w.refresh(t, user))
 		_, err := w.issuer.Refresh(t.Context(), thief.RefreshToken)
 		wantError(t, err, token.ErrReused)

@@ -1,8 +1,8 @@
 package wire
 
 // A heartbeat announces its sender's features in the upper bits of the byte Heartbeat.Newest, which holds the sender's
-// newest protocol version. This is compatible with earlier releases: they only test whether that byte is below their
-// own version. To them, a feature bit just makes the sender look newer.
+// newest protocol version. Every node sets ReadsLegacy, EnforcesSuspensions and ReadsCounters, because a member of
+// release 0.13 needs them. Without the second, that member refuses every suspension.
 const (
 	readsLegacyBit         = legacyBit
 	enforcesSuspensionsBit = 0x40

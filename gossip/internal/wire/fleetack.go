@@ -11,8 +11,7 @@ import (
 // The replicas of a large fleet exchange no heartbeats, so they do not know each other's public keys. A batch that asks
 // for acknowledgements therefore carries its writer's key, and each acknowledgement carries its sender's.
 
-// The Codes of such a batch are ackWanted, and then the key. Earlier releases take them for the MACs of other
-// receivers, and send no acknowledgement. Their own batches never ask, so no honest node sends them a FleetAck.
+// The Codes of such a batch are ackWanted, and then the key.
 const (
 	ackWanted = 1
 	keyCodes  = identity.PublicSize / BatchMACSize

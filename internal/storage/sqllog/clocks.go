@@ -133,8 +133,6 @@ func (c *clockLead) warnIfFar(log *slog.Logger) {
 // registration is the content of a row of rescind_peers. Before it is encrypted, its layout is
 //
 //	address [ "\x00" | lead in milliseconds, as decimal text ]
-//
-// Release 0.6 reads the lead as a part of the address, and cannot dial it. The newer replica then dials instead.
 type registration struct {
 	address string
 	lead    time.Duration

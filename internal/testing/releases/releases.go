@@ -1,4 +1,4 @@
-// Package releases tells tests which releases exist, and which names those have offered to users.
+// Package releases tells tests which releases exist, and which names the latest has offered to users.
 package releases
 
 import (

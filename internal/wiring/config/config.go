@@ -27,11 +27,10 @@
 //
 // # Adding a setting
 //
-// The example is metrics.deprecated. First, declare the setting. The small sections memory, shutdown, metrics, tracing
-// and log share section_process.go. Add a field to the section's struct, and a row to the file's list of rows:
+// The example is log.format. First, declare the setting. The small sections memory, shutdown, tracing and log share
+// section_process.go. Add a field to the section's struct, and a row to the file's list of rows:
 //
-//	row("metrics.deprecated", true, onOff(&c.Metrics.Deprecated), "also export the metric names ...",
-//		perNode, autoAdmin),
+//	row("log.format", "text", choice(&c.Log.Format, "text", "json"), "log format: text or json", perNode),
 //
 // A row has the key, the default, the kind of value with its field and bounds, the help, and optional marks. codec.go
 // has the kinds: onOff, number, duration, size, choice, text and listOf. settings.go has the marks:
@@ -46,8 +45,7 @@
 // for the follower and the admin API, and in cmd/node/internal/server for everything else (api.go for the HTTP API,
 // serve.go for logs). The value is already checked.
 //
-// Third, test its effect next to its use, as TestDeprecatedMetricsHaveASetting in cmd/node/internal/server/api_test.go
-// does: load flags with config.Loader{Args: args}.Load(), and check the result.
+// Third, test its effect next to its use: load flags with config.Loader{Args: args}.Load(), and check the result.
 //
 // Last, run this package's tests with -update-reference. That rewrites docs/reference/configuration.md and the keys in
 // package settingtext, and tests your setting as a flag, as a variable and in a file. If a test there needs a decision
@@ -80,7 +78,6 @@ type Config struct {
 	OneTime     OneTime
 	Store       Store
 	Shutdown    Shutdown
-	Metrics     Metrics
 	Tracing     Tracing
 	Log         Log
 

@@ -49,7 +49,6 @@ type Node struct {
 	Fail     error           // fails every Revoke without storing
 	After    error           // fails every Revoke after storing
 	Ahead    time.Duration   // how far the clock of some other node is ahead
-	Outdated bool            // some other node reads no counters
 }
 
 // NewNode returns a node on which nothing is revoked.
@@ -82,13 +81,6 @@ func (n *Node) ClocksAhead() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.Ahead
-}
-
-// KeepsCounters answers as a cluster's node would.
-func (n *Node) KeepsCounters() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return !n.Outdated
 }
 
 // Revoke stores r, or fails as the test wants.

@@ -98,20 +98,3 @@ func TestStatusForScripts(t *testing.T) {
 		node.Close()
 	}
 }
-
-func TestStatusShowsARenamedFindingOnce(t *testing.T) {
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		io.WriteString(w, `{"problems": [{"name": "transport-down", "what": "NATS is down"},
-			{"name": "carrier-down", "what": "NATS is down", "deprecated": true}]}`)
-	}))
-	defer node.Close()
-	admin := filepath.Join(t.TempDir(), "admin.token")
-	if err := os.WriteFile(admin, []byte("0123456789abcdef0123"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	run(t.Context(), []string{"status", "--addr", node.URL, "--admin-token-file", admin}, nil, &out, &out)
-	if strings.Count(out.String(), "NATS is down") != 1 {
-		t.Errorf("status prints:\n%s", &out)
-	}
-}
