@@ -201,12 +201,13 @@ func (s *surface) listHelmValues(prefix string, values map[string]any) {
 	}
 }
 
-// listSource lists what the OpenAPI document leaves out: the members of --json output, the
+// listSource lists what the OpenAPI document leaves out: the members of --json output, the routes of 'dev', the
 // environment variables of the client commands, and the names of findings.
 func (s *surface) listSource(dir string) {
 	comment := regexp.MustCompile(`// .*`)
 	patterns := map[string]*regexp.Regexp{
 		"member":   regexp.MustCompile(`json:"(\w+)`),
+		"pattern":  regexp.MustCompile(`"([A-Z]+ /demo/\w+)"`),
 		"variable": regexp.MustCompile(`"(RESCIND_\w+)"`),
 		"finding": regexp.MustCompile(
 			`"([a-z-]+)",\s+(?:Notice|Warning|Critical)|down\("([a-z-]+)"|` +
