@@ -36,9 +36,8 @@ type Gossip struct {
 // list is provisional, and confirms no revocation, until two conditions hold: most replicas are reached, and either the
 // seeds lead to a replica or NATS works. docs/internals/membership.md has the rules.
 //
-// By default, Revoke succeeds once one other live replica holds the revocation, or at once if this replica is alone.
-// The ack levels "all" and "majority" count live replicas. With Config.RejectStale, the default is a majority of all
-// members, and a minority confirms nothing.
+// By default, Revoke succeeds once a majority of all members holds the revocation, and a minority confirms nothing.
+// With Config.ServeStale, one other live replica suffices, and the ack level "majority" counts live replicas.
 //
 // A suspension, or the revocation of a key, a client or an issuer, can also cover future tokens. A total restart
 // forgets such records, and the new list accepts the tokens that are issued after its start. Their receipts warn of

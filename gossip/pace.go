@@ -176,13 +176,15 @@ func (p *pace) slowInterval() time.Duration {
 	}
 	interval := time.Duration(members) * intervalPerMember
 
-	if !p.isInMemory() { // The shared log bounds the staleness.
-		return min(interval, wire.MaxSlowdown)
-	}
-
 	// A new bound takes one interval for this node's heartbeat, and then a full rotation of the peer's version vector.
 	intervalsPerBound := time.Duration(1 + p.rotation())
-	return min(interval, slowProofWithin/intervalsPerBound)
+	switch {
+	case p.isInMemory():
+		return min(interval, slowProofWithin/intervalsPerBound)
+	case p.core.outageSince != 0:
+		return min(interval, outageProofWithin/intervalsPerBound)
+	}
+	return min(interval, wire.MaxSlowdown) // The shared log bounds the staleness.
 }
 
 // rotation returns how many periodic heartbeats it takes to carry the whole version vector.

@@ -21,6 +21,7 @@ import (
 	"rescind/internal/issuertext"
 	"rescind/internal/logout"
 	"rescind/internal/network/admission"
+	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
 	"rescind/internal/rotation"
 	"rescind/token"
@@ -241,7 +242,8 @@ func (g *Guard) check(
 }
 
 // Ready is the handler of a readiness probe. It answers 200 if the guard can check tokens. It answers 503 while the
-// node is not ready or the issuer's keys have not arrived, and after Close.
+// node is not ready or the issuer's keys have not arrived, and after Close. A node that is out of touch stays ready,
+// because some platforms kill a replica that fails this probe.
 func (g *Guard) Ready(w http.ResponseWriter, _ *http.Request) {
 	keys := g.status().Keys
 	lacksKeys := keys.URL != "" && keys.Keys == 0
@@ -250,6 +252,16 @@ func (g *Guard) Ready(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	problem.WriteJSON(w, http.StatusOK, map[string]bool{"ready": true})
+}
+
+// ReadyFresh is like Ready, but also answers 503 while the node refuses checks because it is out of touch. Give it to a
+// load balancer, and not to a platform that restarts the replicas that fail it.
+func (g *Guard) ReadyFresh(w http.ResponseWriter, r *http.Request) {
+	if nodeapi.RefusesAsStale(g.node) {
+		problem.WriteToUser(w, problem.RefusedStale, realm)
+		return
+	}
+	g.Ready(w, r)
 }
 
 func (g *Guard) status() token.IssuerStatus {

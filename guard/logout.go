@@ -65,7 +65,8 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 		TrustedOrigins: g.origins,
 		Everywhere:     everywhere,
 
-		Ignores: func(name string) bool { return name != "ack" && name != "timeout" }, // the application's parameters
+		// All parameters are the application's. With ack or timeout, a client could weaken its logout.
+		Ignores: func(string) bool { return true },
 	}
 	logout.AlsoClear(&route, host.Of(g).ClearCookies)
 

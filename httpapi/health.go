@@ -6,6 +6,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/httpapi/wire"
+	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
 	"rescind/internal/replica"
 	"rescind/internal/telemetry"
@@ -37,20 +38,25 @@ func (a *API) readyz(w http.ResponseWriter, _ *http.Request) {
 	writeReadiness(w, a.readiness(a.cfg.Node.Status()))
 }
 
-// readyzFresh is like readyz, but also fails while the staleness is unknown or exceeds the node's maximum. Under that
-// same condition, a node that rejects stale checks answers them with 503.
+// readyzFresh is like readyz, but also fails while the node refuses checks as stale. A node that never does so fails it
+// while its staleness is unknown or exceeds the maximum.
 func (a *API) readyzFresh(w http.ResponseWriter, _ *http.Request) {
 	most := replica.DefaultMaxStaleness
 	if n := a.logout.Abilities.Policy; n != nil {
 		most = n.MaxStaleness()
 	}
+	isRefusing := nodeapi.RefusesAsStale(a.cfg.Node)
 	st := a.cfg.Node.Status()
 	ready := a.readiness(st)
-	if !st.Staleness.Known {
+	switch {
+	case !isRefusing && !st.ServesStale:
+	case !st.Staleness.Known:
 		ready.fail("the staleness is unknown")
-	} else if st.Staleness.Bound > most {
+	case st.Staleness.Bound > most:
 		ready.fail(fmt.Sprintf("this node may be %s behind; checks.max-staleness is %v",
 			telemetry.FormatDuration(st.Staleness.Bound), most))
+	case isRefusing:
+		ready.fail("checks get 503, because this node may lack a logout")
 	}
 	writeReadiness(w, ready)
 }

@@ -35,8 +35,8 @@ func (a devAPI) before(next http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("POST /login", http.MaxBytesHandler(http.HandlerFunc(a.login), maxLoginBytes))
 	mux.Handle("GET /me", a.guard.Protect(http.HandlerFunc(a.me)))
-	mux.Handle("POST /logout", awaitAllNodes(a.guard.Logout))
-	mux.Handle("POST /logout-everywhere", awaitAllNodes(a.guard.LogoutEverywhere))
+	mux.HandleFunc("POST /logout", a.guard.Logout)
+	mux.HandleFunc("POST /logout-everywhere", a.guard.LogoutEverywhere)
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -72,17 +72,4 @@ func writeLine(w http.ResponseWriter, line string) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	fmt.Fprintln(w, line)
-}
-
-// awaitAllNodes makes ack=all the default of a logout. Nodes with disks otherwise wait only for a majority, and the
-// next request could pass at one of the others.
-func awaitAllNodes(logout http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if query := r.URL.Query(); !query.Has("ack") {
-			query.Set("ack", "all")
-			r = r.Clone(r.Context())
-			r.URL.RawQuery = query.Encode()
-		}
-		logout(w, r)
-	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -68,17 +67,5 @@ func TestDevServesTheRoutesOfTheReadme(t *testing.T) {
 	logoutURL := "http://" + d.addrs[0] + "/logout"
 	if status, _ := request(t, http.MethodGet, logoutURL, bob); status != http.StatusMethodNotAllowed {
 		t.Errorf("GET /logout gets %d", status)
-	}
-}
-
-func TestDevLogoutsWaitForAllNodes(t *testing.T) {
-	t.Parallel()
-	for query, want := range map[string]string{"": "ack=all", "timeout=1s": "ack=all&timeout=1s", "ack=1": "ack=1"} {
-		var got string
-		logout := awaitAllNodes(func(_ http.ResponseWriter, r *http.Request) { got = r.URL.RawQuery })
-		logout(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/logout?"+query, nil))
-		if got != want {
-			t.Errorf("the query %q becomes %q, want %q", query, got, want)
-		}
 	}
 }

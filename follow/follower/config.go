@@ -69,9 +69,11 @@ type Config struct {
 
 // Policy is a struct of the settings that [Node.SetPolicy] can change:
 //
-//   - RejectStale (bool) makes Check return rescind.Stale when the staleness bound is unknown or exceeds MaxStaleness.
-//     Otherwise Check always answers from the revocations that this node has.
-//   - MaxStaleness (time.Duration) is that limit. 0 means 10 s.
+//   - MaxStaleness (time.Duration) limits the node's lag. 0 means 10 s. By default, Check returns rescind.Stale once no
+//     parent that is itself in touch has answered for that long; see [rescind/cluster.Config.MaxStaleness].
+//   - ServeStale (bool) makes Check always answer from the revocations that this node has.
+//   - RejectStale (bool) makes Check return rescind.Stale whenever the staleness bound is unknown or exceeds
+//     MaxStaleness, and so also while the database is down for every replica. It overrides ServeStale.
 //   - StrictChecks (bool) implies RejectStale, and also makes Check return rescind.Stale unless a lease covers the
 //     check's arrival; see Config.Leases.
 //   - VersionWait (time.Duration) is the longest time that WaitFor waits. 0 means 1 s.

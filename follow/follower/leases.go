@@ -54,6 +54,16 @@ func (n *Node) answersChecks() bool {
 	return n.KnowsTime()
 }
 
+// isInTouch is replica.Config.InTouch.
+func (n *Node) isInTouch(limit time.Duration) bool {
+	arrived := n.now()
+	if n.leases != nil {
+		n.leases.AwaitFrom(arrived.Steady)
+	}
+	outOfTouch, known := n.linkState.Load().contact.Staleness(arrived)
+	return known && outOfTouch <= limit && n.KnowsTime()
+}
+
 // awaitLease is replica.Config.Leased. A lease is worthless while the parent's logouts do not apply here.
 func (n *Node) awaitLease(maxStaleness time.Duration) bool {
 	arrived := n.now()

@@ -40,6 +40,10 @@ type Status struct {
 	Staleness time.Duration // see Node.Staleness
 	Known     bool          // whether Staleness is valid
 
+	// Refusing says that the node is ready, but lags by more than its policy allows, so that Check returns rescind.Stale.
+	// ServesStale says that the policy allows any lag.
+	Refusing, ServesStale bool
+
 	Revocations map[rescind.Scope]int
 	Filter      filter.Stats
 
@@ -82,6 +86,8 @@ func (n *Node) Status() Status {
 	status.Healed, status.Unsound = n.reconciled.Load(), n.unsound.Load()
 	_, status.Pending, status.Refusal = n.writes.backlog()
 	status.Staleness, status.Known = n.Staleness()
+	status.Refusing = status.Ready && n.replica.Refuses(s.lag(n.now()))
+	status.ServesStale = n.replica.Policy().ServeStale
 	for _, scope := range rescind.Scopes() {
 		status.Revocations[scope] = n.set.Held(scope)
 	}

@@ -33,6 +33,8 @@ type (
 var ofFollower = []metric{
 	{"ready", "1 if the node is ready to answer checks.", "",
 		func(s status, put put) { put(s.Ready) }},
+	{"out_of_touch", "1 while the node is ready, but answers checks with 503 because it is out of touch.", "",
+		func(s status, put put) { put(s.Refusing) }},
 	{"staleness_bound_seconds", "Upper bound on how far the node is behind the members; +Inf if unknown.", "",
 		func(s status, put put) { put(promtable.Age(s.Staleness, s.Known)) }},
 	{"next_request_guaranteed", "1 while a token is refused here as soon as its logout has returned.", "",

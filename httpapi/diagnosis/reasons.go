@@ -281,10 +281,17 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 	engine.ReasonMinority: {
 		severity: Critical,
 		when:     "This replica does not reach a majority of the members.",
-		meaning: "This replica's staleness keeps growing. With checks.on-stale reject, checks get 503 and logouts " +
-			"are not confirmed.",
+		meaning: "This replica's staleness keeps growing. Unless checks.on-stale is serve, checks get 503 and " +
+			"logouts are not confirmed.",
 		do: "Repair the network. If the missing replicas have stopped for good, remove them from the name in " +
 			"gossip.join, or run 'rescind members forget' at each remaining replica.",
+	},
+	engine.ReasonOutOfTouch: {
+		severity: Critical,
+		when:     "This node has been out of touch for longer than checks.max-staleness.",
+		meaning:  "It may lack logouts that other nodes have confirmed, so its checks get 503.",
+		do: "Restore its connection to the database, the stream, its parent or the other members. If the database is " +
+			"down, every replica must be running and reachable.",
 	},
 	engine.ReasonEmptyUntil: {
 		severity: Warning,

@@ -34,7 +34,7 @@ type ackWaiter struct {
 	by       []rescind.NodeAck // The peers' acknowledgements that have arrived so far.
 	origins  []gossip.Origin   // The IDs of those peers, sorted, because a large fleet searches them often.
 	inMemory int               // How many of those peers have no storage.
-	late     []awaitedReplica  // These replicas in memory had not acknowledged when the wait for them ended.
+	late     []awaitedReplica  // These members had not acknowledged when the wait for them ended.
 	requests ackRequests       // Only a replica of a large fleet sends requests.
 	quorumCount
 
@@ -49,7 +49,7 @@ func (w *ackWaiter) isComplete() bool {
 	if w.pending.has(registeredReplicas) && !allRegisteredHaveIt {
 		return false
 	}
-	if w.pending.has(replicasInMemory) && slices.ContainsFunc(w.replicas.all(), w.lacksAckOf) {
+	if w.pending.has(everyMember) && slices.ContainsFunc(w.replicas.all(), w.lacksAckOf) {
 		return false
 	}
 	return !w.pending.has(ackQuorum) || w.isDurable()
@@ -83,8 +83,8 @@ func (w *ackWaiter) LateRegistered() (isLate map[gossip.Origin]bool, isKnown boo
 	return isLate, w.registered != nil
 }
 
-// LateInMemory returns the replicas in memory on which the write has given up.
-func (w *ackWaiter) LateInMemory() (origins []gossip.Origin) {
+// LateMembers returns the members on which the write has given up.
+func (w *ackWaiter) LateMembers() (origins []gossip.Origin) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range w.late {
@@ -384,7 +384,7 @@ func (t *ackTracker) SetRegistered(w *ackWaiter, registered []gossip.Origin) {
 func (t *ackTracker) GiveUp(w *ackWaiter, party parties) {
 	t.change(w, func() {
 		w.pending &^= party
-		if party != replicasInMemory {
+		if party != everyMember {
 			return
 		}
 		for _, r := range w.replicas.all() {

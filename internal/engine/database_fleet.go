@@ -76,6 +76,13 @@ func (f *fleetReplica) running() []sqllog.Peer {
 	})
 }
 
+// stopped returns the registered replicas of a large fleet that have said that they stop.
+func (f *fleetReplica) stopped() []gossip.Origin {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Collect(maps.Keys(f.left))
+}
+
 // names returns the names of the replicas that gossip reaches. A registration holds no name.
 func (f *fleetReplica) names() map[gossip.Origin]string {
 	names := map[gossip.Origin]string{}

@@ -34,12 +34,17 @@ func (r *databaseRig) awaitQuiet() {
 // enlarge registers further replicas, which do not run, and returns when the members are quiet.
 func (r *databaseRig) enlarge() {
 	r.t.Helper()
+	r.register(fleet.LargeFrom)
+	r.awaitQuiet()
+}
+
+// register adds the registrations of replicas that do not run.
+func (r *databaseRig) register(replicas int64) {
 	r.database.Change(func(t *sqlmodel.Tables) {
-		for node := range int64(fleet.LargeFrom) {
+		for node := range replicas {
 			t.Peers[node+1] = sqlmodel.Peer{Expires: math.MaxInt64}
 		}
 	})
-	r.awaitQuiet()
 }
 
 // surge enlarges the fleet, and then deletes the further registrations. The members count the fleet as large for the

@@ -16,8 +16,10 @@ import (
 // diskBackend keeps the list in the node's own data directory.
 //
 // A write succeeds once it is on as many disks as its ack level requires. The node keeps its ID across restarts, and
-// gets what it has missed from its peers. There are no leases, so a peer may accept a token for a moment after its
-// logout has returned. Reads and writes ignore contexts, because a write that has begun cannot be cancelled.
+// gets what it has missed from its peers. A logout waits for every member, but there are no leases, so a peer that does
+// not answer in time may accept the token after the logout has returned.
+//
+// Reads and writes ignore contexts, because a write that has begun cannot be cancelled.
 type diskBackend struct {
 	Disk
 	membership
@@ -50,6 +52,8 @@ func (d *diskBackend) writeMode() writeMode {
 	}
 	return modeDisks
 }
+
+func (*diskBackend) awaited(members []gossip.Member) []gossip.Member { return members }
 
 func (d *diskBackend) configureChecks(checks *replica.Config) {
 	checks.KeepsFormer = true

@@ -7,10 +7,11 @@ import (
 	"rescind/gossip"
 )
 
-// This file keeps the set of replicas in memory for which a logout waits; plan.go has the wait.
+// This file keeps the set of members, in memory or with disks, for which a logout waits; plan.go has the wait.
 //
-// A logout waits only for the replicas that are known to hold the list. So a new replica becomes ready only once every
-// peer knows that, and once it holds the records that those peers wrote before they knew.
+// In memory, a logout waits only for the replicas that are known to hold the list. So a new replica becomes ready only
+// once every peer knows that, and once it holds the records that those peers wrote before they knew. A member with a
+// disk does not wait for that, so a logout waits for it from its first heartbeat.
 
 // awaitedReplicas is the set of replicas that logouts wait for. All waiting logouts share it, so a logout also waits
 // for a replica that this node meets during the call.
@@ -30,7 +31,8 @@ type awaitedReplica struct {
 func (t *ackTracker) SetReplicas(members []gossip.Member) {
 	var awaited []awaitedReplica
 	for _, m := range members {
-		if m.Synced && !m.Left {
+		mayAnswerChecks := m.Synced || m.Alive && !m.InMemory
+		if mayAnswerChecks && !m.Left {
 			awaited = append(awaited, awaitedReplica{origin: m.Origin, name: m.Name})
 		}
 	}

@@ -34,6 +34,16 @@ func testDrivers() Drivers {
 	return d
 }
 
-func Start(cfg Config) (*Node, error)                     { return testDrivers().Start(cfg) }
-func Open(ctx context.Context, cfg Config) (*Node, error) { return testDrivers().Open(ctx, cfg) }
-func (c Config) Validate() error                          { return allDrivers.Validate(c) }
+// allowOpenCluster sets ServeStale if cfg describes disks with peers but without Members, which cannot start otherwise.
+func allowOpenCluster(cfg Config) Config {
+	isOpen := cfg.hasDisk() && !cfg.isStandalone() && len(cfg.Members) == 0
+	cfg.ServeStale = cfg.ServeStale || isOpen && cfg.hasDefaultOnStale()
+	return cfg
+}
+
+func Start(cfg Config) (*Node, error) { return testDrivers().Start(allowOpenCluster(cfg)) }
+func (c Config) Validate() error      { return allDrivers.Validate(allowOpenCluster(c)) }
+
+func Open(ctx context.Context, cfg Config) (*Node, error) {
+	return testDrivers().Open(ctx, allowOpenCluster(cfg))
+}

@@ -32,7 +32,7 @@ func (m *memoryBackend) keepFresh(limit, length time.Duration) {
 // counts as alive for longer after a slow heartbeat.
 func (m *memoryBackend) needsTightBound() bool {
 	p := m.state.currentPolicy()
-	byPolicy := p.RejectStale || p.MaxStaleness < gossip.RelaxedStaleness || dependsOnMembers(p.Ack)
+	byPolicy := !p.ServeStale || p.MaxStaleness < gossip.RelaxedStaleness || dependsOnMembers(p.Ack)
 	return byPolicy || steady() < time.Duration(m.tightUntil.Load())
 }
 

@@ -23,7 +23,7 @@ func (*memoryBackend) observe(core *gossip.Core, v *view) { v.count = core.Decis
 func (m *memoryBackend) beforeTick(core *gossip.Core, now time.Duration) {
 	policy, n := m.state.currentPolicy(), m.network
 	conditions := gossip.Conditions{
-		RejectStale: policy.RejectStale, Ack: policy.Ack,
+		RejectStale: !policy.ServeStale, Ack: policy.Ack,
 		Foreign: n.hearsOtherVersion() || n.hearsOtherKey() || n.seedHasOtherKey(),
 	}
 	if n.nats != nil {

@@ -125,7 +125,7 @@ func (m *openCluster) readinessInput(v *view) gossip.ReadinessInput {
 	input := gossip.ReadinessInput{
 		Waited:    v.at-m.loadedAt >= m.cfg.JoinTimeout && m.network.seedsTried(),
 		Bootstrap: m.cfg.Bootstrap,
-		OwnDisk:   !m.state.currentPolicy().RejectStale,
+		OwnDisk:   m.state.currentPolicy().ServeStale,
 	}
 	input.Nobody, input.Foreign = m.network.survey()
 	return input
@@ -158,7 +158,7 @@ func (m *openCluster) reasonFor(s gossip.State) Reason {
 				"(in Go: cluster.Config.Bootstrap, Config.Gossip.Join)")
 	case gossip.StateOwnDiskOnly:
 		return because(ReasonNoPeer, "no peer reached; this node has only the revocations on its own disk, and "+
-			"checks.on-stale is reject (in Go: cluster.Config.RejectStale)")
+			"checks.on-stale is not serve (in Go: cluster.Config.ServeStale)")
 	default:
 		return because(ReasonNoPeer,
 			"no peer reached; this node has only the revocations on its own disk, its staleness is unknown, and it "+

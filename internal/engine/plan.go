@@ -67,12 +67,11 @@ func kindOfRevocation(purpose rules.Purpose, record rescind.Record) writeKind {
 	return logoutWrite
 }
 
-// ackLevel is the ack level of one write. The default is rescind.AckMajority for a node with Config.Members, and for a
-// replica in memory with RejectStale. It is one peer for any other replica in memory, and rescind.AckLocal for any
-// other node with a store.
+// ackLevel is the ack level of one write. Config.withDefaults chooses the default.
 type ackLevel struct {
-	ack     rescind.Ack // This is never rescind.AckDefault.
-	isNamed bool        // The call or the policy names the level. Otherwise it is the default of the node's store.
+	ack      rescind.Ack // This is never rescind.AckDefault.
+	isNamed  bool        // The call or the policy names the level. Otherwise it is the default of the node's store.
+	isOfCall bool        // The call names the level.
 }
 
 // quorum says among which nodes an ack level is counted. ackWaiter.isDurable does the counting.
@@ -120,8 +119,9 @@ const (
 	// from their old list. The wait ends when followers have been able to reach this node for followersRedialWithin.
 	returningFollowers
 
-	// replicasInMemory are the members that hold the list and have no store to read it from; see awaitedReplicas.
-	replicasInMemory
+	// everyMember stands for the members that may be answering checks, and share no log with this node; see
+	// awaitedReplicas.
+	everyMember
 
 	// ackQuorum are as many nodes of the plan's quorum as its ack level requires.
 	ackQuorum
@@ -163,14 +163,17 @@ func planWrite(mode writeMode, level ackLevel, kind writeKind) writePlan {
 		return plan
 	}
 
-	plan.isUrgent = !level.isNamed || !rule.asksSample
-	if !level.isNamed {
-		plan.awaits |= replicasInMemory
-	}
+	// A call with rescind.AckLocal may be one of several, of which only the last waits. No other level, and no policy,
+	// shortens a logout's wait for every member.
 	asksForLocal := level.isNamed && level.ack == rescind.AckLocal
+	callAsksForLocal := asksForLocal && level.isOfCall
+	if kind == logoutWrite && !callAsksForLocal || kind == refreshWrite && !level.isNamed && !rule.hasDisks {
+		plan.awaits |= everyMember
+	}
 	if kind == logoutWrite && !asksForLocal {
 		plan.awaits |= rule.logoutAwaits
 	}
+	plan.isUrgent = plan.awaits.has(everyMember) || !rule.asksSample
 	return plan
 }
 
@@ -191,23 +194,27 @@ var modeRules = [...]struct {
 	logoutAwaits    parties // A logout also waits for these, unless it asks for rescind.AckLocal.
 	urgentUseAwaits parties // An urgent use waits for these parties. If there are none, the use is not urgent.
 
-	// asksSample means that a write asks only some peers to acknowledge, if its level allows that. In such a mode, a
-	// write that names a level is not urgent, so that most peers need not acknowledge it at once.
+	// asksSample means that a write asks only some peers to acknowledge, if its level allows that. In such a mode, only
+	// a write that waits for every member is urgent, so that most peers need not acknowledge the others at once.
 	asksSample bool
+
+	// hasDisks means that only logouts wait for every member. A member with a disk stays listed while it is down, and
+	// would slow every refresh.
+	hasDisks bool
 
 	// matchesNames means that an acknowledgement also counts for a listed member with the sender's name. A member that
 	// has never been reached has only a placeholder ID.
 	matchesNames bool
 }{
-	modeDisks:      {quorum: listedDisks},
-	modeNamedDisks: {quorum: namedMembers, matchesNames: true},
+	modeDisks:      {quorum: listedDisks, hasDisks: true},
+	modeNamedDisks: {quorum: namedMembers, hasDisks: true, matchesNames: true},
 	modeSharedLog:  {quorum: listedMembers},
 	modeDatabase:   {quorum: listedMembers, logoutAwaits: registeredReplicas},
 	modeParent: {
 		quorum:       listedMembers,
 		logoutAwaits: registeredReplicas | leaseHolders | ownReadiness | returningFollowers,
 	},
-	modeMemory: {quorum: runningReplicas, urgentUseAwaits: replicasInMemory, asksSample: true},
+	modeMemory: {quorum: runningReplicas, urgentUseAwaits: everyMember, asksSample: true},
 }
 
 const (
@@ -252,7 +259,7 @@ var waits = [...]wait{
 	{party: leaseHolders, limit: freshness.Window, caller: cannotShorten}, // These two together end within one limit.
 	{party: ownReadiness, limit: ackTimeout, caller: mayShorten, failure: errNotReadyForFollowers},
 	{party: returningFollowers, limit: followersRedialWithin, caller: cannotShorten},
-	{party: replicasInMemory, limit: gossip.UrgentFor, caller: mayShorten},
+	{party: everyMember, limit: gossip.UrgentFor, caller: mayShorten},
 	{party: ackQuorum, limit: ackTimeout, caller: setsLimit, failure: rescind.ErrUnconfirmed},
 }
 
@@ -293,9 +300,9 @@ func (w *writer) reportWait(ctx context.Context, step wait, waiter *ackWaiter) {
 		if isLate, isKnown := waiter.LateRegistered(); isKnown {
 			w.deadlines.note(w.backend.noteLate(isLate), step.limit)
 		}
-	case replicasInMemory:
+	case everyMember:
 		if ctx.Err() == nil { // A client's short timeout says nothing about the replicas.
-			w.deadlines.note(waiter.LateInMemory(), step.limit)
+			w.deadlines.note(waiter.LateMembers(), step.limit)
 		}
 	}
 }

@@ -38,7 +38,7 @@ type planRow struct {
 
 func planRows() []planRow {
 	const (
-		plain  = replicasInMemory | ackQuorum
+		plain  = everyMember | ackQuorum
 		parent = registeredReplicas | leaseHolders | ownReadiness | returningFollowers
 	)
 	withoutDatabase := []writeMode{modeDisks, modeNamedDisks, modeSharedLog, modeMemory}
@@ -62,7 +62,7 @@ func planRows() []planRow {
 
 		{
 			kind: urgentUseWrite, modes: memory, levels: allLevels,
-			awaits: replicasInMemory, isUrgent: true, level: rescind.AckLocal,
+			awaits: everyMember, isUrgent: true, level: rescind.AckLocal,
 		},
 		{kind: urgentUseWrite, modes: modesWithStore, levels: allLevels, level: rescind.AckLocal},
 		{kind: localWrite, modes: allWriteModes, levels: allLevels, level: rescind.AckLocal},
@@ -149,7 +149,7 @@ func TestTheCallOrThePolicyNamesALevel(t *testing.T) {
 
 func testTheCallOrThePolicyNamesALevel(t *testing.T) {
 	n := openReplica(t, Config{})
-	waitsForReplicas := func(ack rescind.Ack) bool { return n.writer.plan(ack, logoutWrite).awaits.has(replicasInMemory) }
+	waitsForReplicas := func(ack rescind.Ack) bool { return n.writer.plan(ack, logoutWrite).awaits.has(everyMember) }
 	if !waitsForReplicas(rescind.AckDefault) {
 		t.Error("a plain logout does not wait for every replica")
 	}

@@ -81,6 +81,10 @@ const (
 	// ReasonMinority means that a node with Config.Memory does not reach a majority of the members. The node stays ready.
 	ReasonMinority ReasonKind = "minority"
 
+	// ReasonOutOfTouch means that the node lags by more than its policy allows, so that Check returns rescind.Stale. The
+	// node stays ready.
+	ReasonOutOfTouch ReasonKind = "out-of-touch"
+
 	// ReasonEmptyUntil means that Memory.EmptyUntil has not passed yet, so a restart of all nodes undoes logouts. The
 	// node stays ready.
 	ReasonEmptyUntil ReasonKind = "empty-until"
@@ -105,7 +109,7 @@ func ReasonKinds() []ReasonKind {
 		ReasonStoreAway, ReasonStoreFull, ReasonStoreLost, ReasonStoreUnfit, ReasonStoreRollup, ReasonStrangers,
 		ReasonMerged, ReasonNoParent, ReasonNoTransport, ReasonOtherCluster, ReasonMixedParents, ReasonLifetime,
 		ReasonLifetimesDiffer, ReasonSecretsDiffer, ReasonParentLate, ReasonNamesDiffer, ReasonTokenSettings,
-		ReasonNoList, ReasonProvisional, ReasonMinority, ReasonEmptyUntil, ReasonOtherStore,
+		ReasonNoList, ReasonProvisional, ReasonMinority, ReasonEmptyUntil, ReasonOtherStore, ReasonOutOfTouch,
 	}
 }
 

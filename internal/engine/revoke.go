@@ -228,8 +228,9 @@ func (w *writer) persist(ctx context.Context, start time.Time, record rescind.Re
 // plan returns the plan for a write at this node, under the present policy.
 func (w *writer) plan(ack rescind.Ack, kind writeKind) writePlan {
 	level := ackLevel{
-		ack:     w.replica.Ack(ack),
-		isNamed: ack != rescind.AckDefault || w.isAckConfigured.Load(),
+		ack:      w.replica.Ack(ack),
+		isNamed:  ack != rescind.AckDefault || w.isAckConfigured.Load(),
+		isOfCall: ack != rescind.AckDefault,
 	}
 	return planWrite(w.backend.writeMode(), level, kind)
 }

@@ -108,8 +108,13 @@ func (g *Gate) Await() {
 	if g.fresh.deadline.Load() == never { // Reading the clock would take as long as the rest of the check.
 		return
 	}
-	if now := g.steady(); g.fresh.stops(now) {
-		g.wait(&g.fresh, now)
+	g.AwaitFrom(g.steady())
+}
+
+// AwaitFrom is Await for a check that has just read its time of arrival from the steady clock.
+func (g *Gate) AwaitFrom(arrived time.Duration) {
+	if g.fresh.stops(arrived) {
+		g.wait(&g.fresh, arrived)
 	}
 }
 

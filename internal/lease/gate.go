@@ -64,6 +64,9 @@ func NewGate(steady func() time.Duration) *Gate {
 // Await is freshness.Gate.Await.
 func (g *Gate) Await() { g.checks.Await() }
 
+// AwaitFrom is Await for a check that has just read its time of arrival from the steady clock.
+func (g *Gate) AwaitFrom(arrived time.Duration) { g.checks.AwaitFrom(arrived) }
+
 // AwaitLease is freshness.Gate.AwaitLease.
 func (g *Gate) AwaitLease(arrived time.Duration) bool { return g.checks.AwaitLease(arrived) }
 

@@ -1,9 +1,12 @@
 package problem
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
+
+	"rescind"
 )
 
 // A description consists of clauses that are separated by semicolons. The first clause says what happened. In an answer
@@ -20,6 +23,8 @@ var clausesForUsers = []string{"log in again", "log out everywhere", "any other 
 // in the log.
 func DescribeToUser(err error) (detail string, withheld bool) {
 	switch status := Of(err).Status; {
+	case errors.Is(err, rescind.ErrStale):
+		return "this server is out of touch, and cannot tell whether the token was logged out; try again later", true
 	case status == http.StatusServiceUnavailable:
 		return "the request cannot be completed right now; try again later", true
 	case status >= http.StatusInternalServerError:

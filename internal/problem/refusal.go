@@ -62,7 +62,8 @@ var (
 	RefusedRevoked  = Refuse(rescind.ErrRevoked, "revocation", "the token has been revoked")
 	RefusedPredated = Refuse(rescind.ErrPredated, "revocation", Predated.Detail)
 	RefusedStale    = Refuse(rescind.ErrStale, "revocation",
-		"this node may be too far behind to tell whether the token is revoked")
+		"this node is out of touch, and cannot tell whether the token is revoked; restore its connection to its database, "+
+			"its stream, its parent or the other members")
 )
 
 // RefuseVerdict returns the refusal for a verdict, or nil for rescind.Valid. It fails closed: a verdict that a later

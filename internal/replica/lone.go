@@ -49,7 +49,6 @@ func NewLone(cfg LoneConfig) *Lone {
 		Ready:       n.KnowsTime,
 		Staleness:   n.Staleness,
 		MaxLifetime: cfg.MaxLifetime,
-		Policy:      Policy{RejectStale: true},
 	})
 	return n
 }

@@ -13,6 +13,9 @@ type Member struct {
 	Memory, DataDir, SharedLog, SQL, HasKey             bool
 	Bootstrap, Followers, RefuseIsolated, StrictOneTime bool
 	Gossip, NATS, NATSURL, EmbeddedNATS                 bool
+
+	DiskStore      bool // The member keeps its list in its data directory.
+	DefaultOnStale bool // checks.on-stale is auto.
 }
 
 // Conflict is a combination of features that is refused, in the words of both kinds of configuration.
@@ -38,6 +41,7 @@ func (m Member) Conflicts() []Conflict {
 	)
 	named := len(m.Members) > 0 && !m.Memory
 	ownServer := m.Gossip && m.NATS && !m.NATSURL // Each node would store on its own server, unseen by its peers.
+	isOpenWithDisks := m.DiskStore && len(m.Members) == 0 && (m.Gossip || m.NATS)
 	needsGivenKey := "gossip.join"
 	if m.EmbeddedNATS {
 		needsGivenKey = "nats.embedded"
@@ -93,6 +97,13 @@ func (m Member) Conflicts() []Conflict {
 		{named && len(m.Members) > 1 && !m.Gossip && !m.NATS, "cluster.members",
 			"set gossip.join or nats.url, so that the members can reach each other",
 			fmt.Sprintf("Config.Members names %d nodes and there is neither Gossip nor NATS to reach them", len(m.Members))},
+		{isOpenWithDisks && m.DefaultOnStale, "cluster.members",
+			"list all nodes with disks, even if this is the only one: without that list, a node with gossip or NATS cannot " +
+				"tell whether it is cut off. To keep an open cluster, set checks.on-stale to serve, with which such a node " +
+				"accepts logged-out tokens, or to reject, with which all nodes answer 503 while one is unreachable",
+			"Config.DataDir with Gossip or NATS needs Config.Members, without which a node cannot tell whether it is cut " +
+				"off; to keep an open cluster, set ServeStale, with which such a node accepts logged-out tokens, or " +
+				"RejectStale, with which all nodes refuse checks while one is unreachable"},
 
 		{m.StrictOneTime && !m.NATS, "one-time.strict", shareBuckets,
 			"Config.OneTime needs Config.NATS: strict one-time tokens are decided by a NATS server that all nodes share"},

@@ -26,7 +26,12 @@ const (
 	DefaultMaxMembers, MaxOpenMembers = 64, 1000
 	DefaultBuckets, MaxBuckets        = 4, 64
 
-	// AckInMemory and ForgetAfterInMemory replace the defaults of Ack and ForgetAfter if the store is memory.
+	// MaxStalenessOnJetStream replaces the default of MaxStaleness under checks.on-stale auto. The stream can be
+	// unreadable for over 10 s after the death of one server.
+	MaxStalenessOnJetStream = 15 * time.Second
+
+	// AckInMemory and ForgetAfterInMemory replace the defaults of Ack and ForgetAfter if the store is memory. AckInMemory
+	// applies only under checks.on-stale serve.
 	AckInMemory         rescind.Ack = 1
 	ForgetAfterInMemory             = 30 * time.Second
 

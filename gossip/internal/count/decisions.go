@@ -167,10 +167,10 @@ func (d *Decisions) Confirms(ack rescind.Ack, holders []Origin) bool {
 		return d.Alone && ack <= 1
 	case ack == rescind.AckAll:
 		return holding(d.live) == len(d.live)
-	case ack == rescind.AckMajority && d.rejectStale:
-		return holding(d.Voters) >= d.votes
+	case d.rejectStale && holding(d.Voters) < d.votes: // A number asks for more than a majority, and never for less.
+		return false
 	case ack == rescind.AckMajority:
-		return holding(d.live) >= (len(d.live)+1)/2
+		return d.rejectStale || holding(d.live) >= (len(d.live)+1)/2
 	}
 	return len(holders) >= int(ack)
 }

@@ -101,7 +101,7 @@ func (c *Count) chooseSide(in *Input, t *tally, d *Decisions) {
 		d.MissingMembers = append(d.MissingMembers, p.Name)
 	}
 
-	c.self.AcksByMajority = in.RejectStale && (in.Ack == rescind.AckMajority || in.Ack == rescind.AckAll)
+	c.self.AcksByMajority = in.RejectStale && in.Ack != rescind.AckLocal
 	d.AcksByMajority = c.self.AcksByMajority &&
 		!slices.ContainsFunc(in.Peers, func(p Peer) bool { return p.Met && p.ListStart != 0 && !p.AcksByMajority })
 }

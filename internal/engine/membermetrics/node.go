@@ -23,6 +23,8 @@ type status struct {
 var ofNode = []metric[status]{
 	{"ready", "1 if the node is ready to answer checks and is not shutting down.", "",
 		func(s status, put put) { put(s.Ready && !s.draining) }},
+	{"out_of_touch", "1 while the node is ready, but answers checks with 503 because it is out of touch.", "",
+		func(s status, put put) { put(engine.Has(s.Reasons, engine.ReasonOutOfTouch)) }},
 	{"node_info", "Always 1; the labels identify the cluster and the node.", "cluster node",
 		func(s status, put put) { put(1, promtable.Label(s.Cluster), promtable.Label(s.Name)) }},
 	{"members", "Other members of the cluster, by their state as this node sees it.", "state",

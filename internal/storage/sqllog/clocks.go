@@ -1,6 +1,7 @@
 package sqllog
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
 	"strconv"
@@ -133,20 +134,34 @@ func (c *clockLead) warnIfFar(log *slog.Logger) {
 // registration is the content of a row of rescind_peers. Before it is encrypted, its layout is
 //
 //	address [ "\x00" | lead in milliseconds, as decimal text ]
+//
+// A replica with neither gossip nor NATS always writes the lead, with a leading zero. Release 0.13 reads the same number
+// from that text, whereas a further field would cost it the lead.
 type registration struct {
-	address string
-	lead    time.Duration
+	address        string
+	lead           time.Duration
+	hasNoTransport bool
 }
 
 func (r registration) encode() []byte {
-	if r.lead.Abs() < leadPrecision {
-		return []byte(r.address)
+	isLeadNotable := r.lead.Abs() >= leadPrecision
+	switch {
+	case r.hasNoTransport && isLeadNotable:
+		return fmt.Appendf(nil, "\x00%020d", r.lead.Milliseconds())
+	case r.hasNoTransport:
+		return []byte("\x000")
+	case isLeadNotable:
+		return strconv.AppendInt([]byte(r.address+"\x00"), r.lead.Milliseconds(), 10)
 	}
-	return strconv.AppendInt([]byte(r.address+"\x00"), r.lead.Milliseconds(), 10)
+	return []byte(r.address)
 }
 
 func decodeRegistration(plain []byte) registration {
 	address, lead, _ := strings.Cut(string(plain), "\x00")
 	millis, _ := strconv.ParseInt(lead, 10, 64) // The result is 0 if there is no lead.
-	return registration{address: address, lead: time.Duration(millis) * time.Millisecond}
+	return registration{
+		address:        address,
+		lead:           time.Duration(millis) * time.Millisecond,
+		hasNoTransport: strings.HasPrefix(strings.TrimPrefix(lead, "-"), "0"),
+	}
 }

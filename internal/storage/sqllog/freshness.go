@@ -79,6 +79,9 @@ func (f *readFreshness) init(cfg Config, explainDelay func() error, onLate func(
 // and does not allocate. Otherwise it waits for a read, for at most 500 ms of running time.
 func (l *Log) AwaitRead() { l.freshness.gate.Await() }
 
+// AwaitReadFrom is AwaitRead for a check that has just read its time of arrival from the steady clock.
+func (l *Log) AwaitReadFrom(arrived time.Duration) { l.freshness.gate.AwaitFrom(arrived) }
+
 // AwaitLease reports whether a lease covers the call's arrival. The list then holds every logout that had returned
 // before the call. It waits even for a late database, until the replica's lease has been expired for 1.1 s.
 func (l *Log) AwaitLease(arrived time.Duration) bool { return l.freshness.gate.AwaitLease(arrived) }

@@ -19,7 +19,7 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Config describes a replica and its database. All fields but Setup and EmptyWait are required.
+// Config describes a replica and its database. All fields but Setup, HasNoTransport and EmptyWait are required.
 type Config struct {
 	DB      *sql.DB
 	Cluster string
@@ -33,6 +33,8 @@ type Config struct {
 	Now     func() time.Time     // Now reads the wall clock.
 	Steady  func() time.Duration // Steady reads a monotonic clock that keeps running while the machine is suspended.
 	Logger  *slog.Logger
+
+	HasNoTransport bool // The replica has neither gossip nor NATS.
 
 	// EmptyWait is how long Load waits for running replicas to write lost rows back. 0 means 3 s.
 	EmptyWait time.Duration

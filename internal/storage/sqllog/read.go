@@ -108,6 +108,21 @@ func (l *Log) ReadTrouble() error {
 	return cmp.Or(l.failure.Load().lasting(now), renewing.lasting(now), listing.lasting(now))
 }
 
+// Refusal returns the error with which a running database turns this replica away, as for a wrong password or a missing
+// table. Other replicas may be using such a database. Refusal returns nil if the database is unreachable or read-only.
+func (l *Log) Refusal() error {
+	renewing, listing := l.Registry.failures()
+	for _, f := range []*failure{l.failure.Load(), renewing, listing} {
+		if f == nil || errors.Is(f.cause, sqldb.ErrReadOnly) {
+			continue
+		}
+		if NeedsOperator(f.cause) || sqldb.IsRefusal(f.cause) {
+			return f.cause
+		}
+	}
+	return nil
+}
+
 // poll reads the log to its end.
 func (l *Log) poll(ctx context.Context) error {
 	return l.reading.do(ctx, func() error {

@@ -107,7 +107,7 @@ func (r *Registry) renew(ctx context.Context) {
 	}
 	o := &r.ownRow
 	began := r.cfg.Steady()
-	row := registration{address: r.cfg.Address()}
+	row := registration{address: r.cfg.Address(), hasNoTransport: r.cfg.HasNoTransport}
 	o.change(func() {
 		row.lead = o.clock.measured
 		o.isAsked = false

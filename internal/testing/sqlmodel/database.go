@@ -56,6 +56,7 @@ type Client struct {
 type Faults struct {
 	Delay          time.Duration // A statement takes effect at once, and its answer comes this much later.
 	IsDown         bool          // Each statement fails.
+	Err            error         // Each statement fails with this error, unless it is nil.
 	IsSilent       bool          // No statement takes effect or gets an answer.
 	BlocksRenewals bool          // Only the replica's registration is silent, as behind a backup's lock.
 }
@@ -80,9 +81,12 @@ func (c *Client) run(ctx context.Context, text string, args []any) (result Resul
 		isBlocked := c.faults.BlocksRenewals && isRenewal(text)
 		isSilent = c.faults.IsSilent || isBlocked
 		delay = c.faults.Delay
-		if c.faults.IsDown {
+		switch {
+		case c.faults.IsDown:
 			err = errDown
-		} else if !isSilent {
+		case c.faults.Err != nil:
+			err = c.faults.Err
+		case !isSilent:
 			result, err = t.Run(text, args)
 		}
 		if recognise(text).pattern != pageOfPeers {

@@ -10,6 +10,7 @@ import (
 	"rescind"
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/rules"
+	"rescind/internal/wiring/settingtext"
 )
 
 // derive resolves what follows from several settings together, and checks it.
@@ -33,6 +34,11 @@ func (r *reading) derive(c *Config) {
 	r.databaseStore(c)
 	if len(c.Cluster.Members) > 0 && !c.InMemory() && !c.Given("revocations.ack") {
 		c.Revocations.Ack, c.sources["revocations.ack"] = rescind.AckMajority, "from cluster.members"
+	} else if c.hasDiskStore() && c.hasTransport() && !c.Given("revocations.ack") {
+		c.Revocations.Ack, c.sources["revocations.ack"] = rescind.AckMajority, "from store.kind"
+	}
+	if c.Store.Kind == "jetstream" && c.Checks.OnStale == settingtext.AutoStale && !c.Given(settingtext.MaxStaleness.Key) {
+		c.Checks.MaxStaleness, c.sources[settingtext.MaxStaleness.Key] = rules.MaxStalenessOnJetStream, "from store.kind"
 	}
 	r.following(c)
 	r.followerAck(c)
@@ -45,6 +51,13 @@ func (r *reading) derive(c *Config) {
 	}
 }
 
+// hasDiskStore reports whether the node is a member that keeps its list in its data directory.
+func (c *Config) hasDiskStore() bool { return c.Store.Kind == "disk" && len(c.Follow.Parents) == 0 }
+
+func (c *Config) hasTransport() bool {
+	return c.Gossip.Bind != "" || c.NATS.URL != "" || c.NATS.Embedded != ""
+}
+
 // conflicts refuses the combinations that package cluster refuses too.
 func (r *reading) conflicts(c *Config) {
 	for _, conflict := range (rules.Member{
@@ -54,6 +67,8 @@ func (r *reading) conflicts(c *Config) {
 		DataDir: c.Given(dataDirKey) && c.Data.Dir != "" && !c.InDatabase(), // Other parts may use that directory.
 		Gossip:  c.Gossip.Bind != "", NATS: c.NATS.URL != "" || c.NATS.Embedded != "", NATSURL: c.NATS.URL != "",
 		EmbeddedNATS: c.NATS.Embedded != "", RefuseIsolated: c.Revocations.Isolated == "refuse",
+		DiskStore:      c.hasDiskStore() && r.parsed("cluster.members") && r.parsed("cluster.follow"),
+		DefaultOnStale: c.Checks.OnStale == settingtext.AutoStale,
 		// A follower asks its members about strict one-time tokens, and a database decides them itself.
 		StrictOneTime: c.OneTime.Strict && len(c.Follow.Parents) == 0 && !c.InDatabase(),
 	}).Conflicts() {

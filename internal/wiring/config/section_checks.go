@@ -28,11 +28,14 @@ type Checks struct {
 func checkRows(c *Config) []setting {
 	return []setting{
 		sharedRow(settingtext.OnStale, &c.Checks.OnStale, verbatim,
-			"what checks do while the node may lack a logout: serve (answer from local data, which may accept a revoked "+
-				"token), reject (answer 503 once the staleness exceeds checks.max-staleness), or strict (also answer 503 "+
-				"whenever the node has no lease, which needs a database here or at the parent)", live, auto),
+			"what checks do while the node may lack a logout: auto (answer 503 once the node has been out of touch for "+
+				"checks.max-staleness, unless the database is down for every replica), serve (answer from local data, which "+
+				"may accept a revoked token), reject (answer 503 whenever the staleness exceeds checks.max-staleness), or "+
+				"strict (also answer 503 whenever the node has no lease, which needs a database here or at the parent); "+
+				"disks with gossip or NATS need cluster.members for auto", live, auto),
 		sharedRow(settingtext.MaxStaleness, &c.Checks.MaxStaleness, settingtext.Short,
-			"how far the node may lag behind the cluster before it counts as stale; see checks.on-stale", live, auto),
+			"how far the node may lag behind the cluster before it counts as stale; with store.kind jetstream and "+
+				"checks.on-stale auto, the default is 15s", live, auto),
 		row("checks.version-wait", replica.DefaultVersionWait,
 			duration(&c.Checks.VersionWait, time.Millisecond, rules.MaxVersionWait),
 			"how long a check that carries a revocation's version waits for that revocation to arrive", live),
@@ -64,7 +67,7 @@ func (r *reading) strictChecks(c *Config) {
 	mayGetLeases := c.InDatabase() || len(c.Follow.Parents) > 0
 	isStoreKnown := r.parsed("store.kind") && r.parsed("cluster.follow")
 	if c.Checks.OnStale == settingtext.StrictChecks && isStoreKnown && !mayGetLeases {
-		r.refuse(settingtext.OnStale.Key, "use reject, or keep the list in a database: strict needs leases, which only "+
+		r.refuse(settingtext.OnStale.Key, "use auto or reject, or keep the list in a database: strict needs leases, which only "+
 			"a database gives")
 	}
 }

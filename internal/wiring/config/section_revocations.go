@@ -29,8 +29,9 @@ func revocationRows(c *Config) []setting {
 				"administrators' revocations are exempt; 0 means no limit", live).membersOnly(followerHoldsAll),
 		row("revocations.ack", "local", ack(&c.Revocations.Ack),
 			"which nodes must have stored a revocation before it is acknowledged: local, majority, all, or a number of "+
-				"other nodes; with cluster.members the default is majority, with store.kind memory it is 1 (majority under "+
-				"checks.on-stale reject), and with cluster.follow it is the member's setting", live, auto),
+				"other nodes; with disks and peers or in memory the default is majority (in memory under checks.on-stale "+
+				"serve it is 1), and a logout also waits up to 250ms for every member; with cluster.follow the default is the "+
+				"member's setting", live, auto),
 		row("revocations.isolated", "accept", choice(&c.Revocations.Isolated, "accept", "refuse"),
 			"whether to accept or refuse revocations when no peer has been reachable for cluster.forget-after",
 			live, auto).membersOnly(followerWaits),

@@ -107,7 +107,7 @@ func (r *reading) memoryStore(c *Config) {
 	// These two values are for Print. The node gets zero for a setting that was not given, and applies its own default.
 	if !c.Given("revocations.ack") {
 		c.Revocations.Ack = rules.AckInMemory
-		if c.Checks.OnStale == "reject" {
+		if c.Checks.OnStale != settingtext.ServeStale {
 			c.Revocations.Ack = rescind.AckMajority
 		}
 	}
