@@ -145,18 +145,19 @@ func (f *confirmer) tick(now time.Duration) {
 }
 
 // stepBatch notes whether p's batch b waives this node's acknowledgement. A batch that asks for one ends all earlier
-// waivers. In memory, a repeated batch is acknowledged again, because the first acknowledgement may have been lost.
+// waivers. A repeated batch is acknowledged again, because the first acknowledgement may have been lost.
 func (f *confirmer) stepBatch(p *peer, b *Batch) {
-	switch s := &p.current.confirmations; {
-	case !b.Asks(f.core.cfg.Origin):
+	s := &p.current.confirmations
+	if !b.Asks(f.core.cfg.Origin) {
 		if b.First <= max(s.sent, s.waivedTo)+1 {
 			s.waivedTo = max(s.waivedTo, b.Last())
 		}
-	case s.waivedTo > s.sent, f.core.cfg.Memory != nil:
-		s.waivedTo = 0
-		if at := p.watermarks.stored(); at.Epoch == p.epoch() && at.Seq >= b.Last() {
-			f.committed(p, at) // No commit will follow, because b has no new record.
-		}
+		return
+	}
+
+	s.waivedTo = 0
+	if at, _, hasBase := p.watermarks.durableView(); hasBase && at.Seq >= b.Last() {
+		f.committed(p, at) // No commit will follow, because b has no new record.
 	}
 }
 
