@@ -19,6 +19,7 @@ type fleetReplica struct {
 	*sqllog.Log
 	network *network
 	acks    *ackTracker
+	senders recentSenders
 
 	mu sync.Mutex // mu guards left.
 

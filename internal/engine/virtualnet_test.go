@@ -162,7 +162,12 @@ type virtualGossip struct {
 	hasTriedSeeds bool
 	foundNoMember bool
 	otherKeyAt    time.Time
+
+	missesNews bool // The member learns of another one only if one of the two contacts the other.
+	contacts   int  // This many contacts of this member have succeeded.
 }
+
+func virtualGossipOf(n *Node) *virtualGossip { return n.network.memberlist.(*virtualGossip) }
 
 func openVirtualGossip(e Endpoint, o MemberlistOptions) (_ Memberlist, err error) {
 	g := &virtualGossip{seeds: o.Join, keys: o.Keys, peers: map[*virtualGossip]delivery.Peer{}}
@@ -227,11 +232,17 @@ func (g *virtualGossip) Contact(ctx context.Context, address string) error {
 		return errors.New("the seed has another key")
 	}
 
+	g.contacts++
+	introduce := func(to, member *virtualGossip) {
+		if !to.missesNews || to == g || to == other {
+			to.note(member, delivery.PeerAlive)
+		}
+	}
 	theirs := append(other.live(), other)
 	for _, a := range append(g.live(), g) {
 		for _, b := range theirs {
-			a.note(b, delivery.PeerAlive)
-			b.note(a, delivery.PeerAlive)
+			introduce(a, b)
+			introduce(b, a)
 		}
 	}
 	return nil
