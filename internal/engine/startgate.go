@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"rescind"
@@ -25,8 +24,10 @@ type startGate struct {
 
 	commandFlags string // See takingStore.
 
-	// isInUse is true if the store held a list when this node started, or this node has joined members with a store.
-	isInUse bool
+	// usedSince is 0 while the store is new. The store is in use if it held a list when this node started, or if this
+	// node has joined members with a store. usedSince is then the earliest start time that any of them has had, so a
+	// start time up to usedSince ends no token that they accept.
+	usedSince rescind.Millis
 
 	// refused is the start time that was refused at refusedAt. It is 0 if the latest one was accepted.
 	refused   rescind.Millis
@@ -37,16 +38,29 @@ type startGate struct {
 const refusalLasts = 3 * time.Second
 
 // observe takes the members that a starting node knows. An empty disk that joins running members is not a new store,
-// because they would copy its start time.
+// because they would copy its start time. It may still take the time that they have taken, as when several replicas get
+// disks at once.
 func (g *startGate) observe(members []gossip.Member) {
-	servesFromStore := func(m gossip.Member) bool { return m.Alive && m.Synced && !m.InMemory }
-	g.isInUse = g.isInUse || slices.ContainsFunc(members, servesFromStore)
+	for _, m := range members {
+		if servesFromStore := m.Alive && m.Synced && !m.InMemory; servesFromStore {
+			g.markInUse(max(m.ListStart, gossip.Always)) // A member that refuses a start time announces none.
+		}
+	}
 }
+
+// markInUse notes that the store serves users whose tokens may be as old as since.
+func (g *startGate) markInUse(since rescind.Millis) {
+	if !g.isInUse() || since < g.usedSince {
+		g.usedSince = since
+	}
+}
+
+func (g *startGate) isInUse() bool { return g.usedSince != 0 }
 
 // startRecords implements gossip.Store.StartRecords.
 func (g *startGate) startRecords(start rescind.Millis) []rescind.Record {
-	isLater := start > max(g.replica.StoredStart(), gossip.Always)
-	if g.isInUse && isLater && !g.hasEndedTokensBefore(start) {
+	isLater := start > max(g.replica.StoredStart(), g.usedSince)
+	if g.isInUse() && isLater && !g.hasEndedTokensBefore(start) {
 		g.refused = start
 		g.refusedAt = steady()
 		return nil

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -109,6 +110,81 @@ func TestRunningStoreWarnsOfALaterStartTime(t *testing.T) {
 		added := startNode(t, patient(member("added", a.GossipAddr(), s.replica.GossipAddr())))
 		awaitRefusal(t, added)
 		wantVerdict(t, a, s.session, rescind.Valid)
+	})
+}
+
+// The first disk has taken the start time. The second one meets it, but copies the list from the replica.
+func TestNewDiskTakesTheStartTimeThatAnotherNewDiskHasTaken(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		replica := openReplica(t, Config{Name: "replica", Gossip: joining()})
+		h := makeHistory(t, replica)
+		time.Sleep(time.Minute) // The list's start time is now final.
+		member := diskMembers(t)
+		began := time.Now()
+		first := startNode(t, patient(member("first", replica.GossipAddr())))
+		h.check(t, first)
+
+		// A deaf node sends heartbeats, but no snapshot.
+		setDeaf := func(n *Node, isDeaf bool) { withVirtualNet(func() { virtualGossipOf(n).isDeaf = isDeaf }) }
+		setDeaf(first, true)
+		setDeaf(replica, true)
+		var warnings warningLog
+		cfg := patient(member("second", replica.GossipAddr()))
+		cfg.Logger = warnings.logger()
+		second := startNode(t, cfg)
+		fixtures.Eventually(t, "the second disk knows that the first one serves", func() bool {
+			return slices.ContainsFunc(second.state.members(), func(m gossip.Member) bool { return m.Synced && !m.InMemory })
+		})
+		if replica.replica.StoredStart() != 0 {
+			t.Fatal("the replica's snapshot would include the stored start time")
+		}
+		setDeaf(replica, false)
+		fixtures.Eventually(t, "the copy", func() bool { return second.set.Len() > 0 })
+		setDeaf(first, false)
+
+		h.check(t, second)
+		wantQuickTakeover(t, began, &warnings)
+	})
+}
+
+func wantQuickTakeover(t *testing.T, began time.Time, warnings *warningLog) {
+	t.Helper()
+	if took := time.Since(began); took > 3*time.Second {
+		t.Errorf("both members are ready after %v, want at most 3 s", took)
+	}
+	if logged := warnings.take(); strings.Contains(logged, "already in use") {
+		t.Errorf("a new store counts as used:\n%s", logged)
+	}
+}
+
+// A new disk must not take a start time that the members whom it joins would then copy from it.
+func TestJoinedStoresLimitTheStartTime(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		n := openReplica(t, Config{})
+		start := rescind.MillisOf(time.Now())
+		for name, c := range map[string]struct {
+			isUsed      bool
+			announced   []rescind.Millis
+			wantRefusal bool
+		}{
+			"alone":                            {},
+			"beside a store with that time":    {announced: []rescind.Millis{start}},
+			"beside one with an earlier time":  {announced: []rescind.Millis{start - 1}, wantRefusal: true},
+			"beside one that never had a time": {announced: []rescind.Millis{gossip.Always}, wantRefusal: true},
+			"beside one that refuses the time": {announced: []rescind.Millis{0, start}, wantRefusal: true},
+			"with a used disk":                 {isUsed: true, announced: []rescind.Millis{start}, wantRefusal: true},
+		} {
+			gate := startGate{cfg: n.cfg, set: n.set, replica: n.replica}
+			if c.isUsed {
+				gate.markInUse(gossip.Always)
+			}
+			for _, announced := range c.announced {
+				gate.observe([]gossip.Member{{Alive: true, Synced: true, ListStart: announced}})
+			}
+			if isRefused := len(gate.startRecords(start)) == 0; isRefused != c.wantRefusal {
+				t.Errorf("%s: the start time is refused: %t, want %t", name, isRefused, c.wantRefusal)
+			}
+		}
 	})
 }
 

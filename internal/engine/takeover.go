@@ -85,7 +85,9 @@ func (t *takeover) configure(s takingStore) *gossip.Store {
 	if !t.state.hasPeers {
 		return nil
 	}
-	t.gate.isInUse = !s.isNew
+	if !s.isNew {
+		t.gate.markInUse(gossip.Always)
+	}
 	t.gate.commandFlags = s.commandFlags
 	if s.skipsSearch {
 		t.searched.Store(&searchResult{outcome: searchClear})
@@ -192,11 +194,11 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 			"store and runs an earlier release: upgrade first, and change the store in a second rollout", name)
 	case t.gate.isRefusing(now):
 		return t.gate.reason()
-	case wait == gossip.WaitsForSettledList && t.gate.isInUse:
+	case wait == gossip.WaitsForSettledList && t.gate.isInUse():
 		return because(ReasonSynchronising, "waiting for the replicas in memory: they have no list yet, or it is "+
 			"provisional, or an older list may still appear; see their logs. If they are other services, stop them, make "+
 			"them followers with cluster.follow (in Go: package follower), and restart this node")
-	case wait == gossip.WaitsForLostList && t.gate.isInUse:
+	case wait == gossip.WaitsForLostList && t.gate.isInUse():
 		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list. If no user has "+
 			"logged out at those replicas, restart this node. Otherwise start one replica in memory, and follow the advice "+
 			"that this node then logs")
