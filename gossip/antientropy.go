@@ -16,6 +16,9 @@ const (
 	compareWithin = 5 * time.Second  // how long an anti-entropy round waits for the peer's next message
 	compareFor    = 15 * time.Second // after this time, the initiator of a round sends no further message
 
+	// firstReplyWithin is how long the first reply to a starting node may travel; see antiEntropy.shortenFirstWait.
+	firstReplyWithin = time.Second
+
 	// CompareSpan bounds the duration of an anti-entropy round and of the repairs that follow it. A round skips the
 	// records that any node may delete as expired within this time, because such a deletion would look like a
 	// difference.
@@ -417,11 +420,23 @@ func (a *antiEntropy) compared(now time.Duration, s Comparison, o Outcome) {
 	switch {
 	case s.parts == nil:
 		a.out.sendTo(s.with, &Compare{Round: s.round, Most: most, Parts: o.reply})
+		a.shortenFirstWait(now)
 	case s.isInitiator() && len(o.reply) == 0:
 		a.endRound(now, true, cut)
 	default:
 		reply := &Compare{Round: s.round, Hop: s.hop + 1, Cut: cut, Most: most, Parts: o.reply}
 		a.replay.reply(s.with, reply, o.listed+2*len(o.reply))
+	}
+}
+
+// shortenFirstWait is called when this node has sent the opening message of a round. A starting node gives up on its
+// first partner early, because that peer's transport may not know this node yet, and then drops the reply. The peer
+// gets as much time for its checksums as this node has needed. Later rounds wait in full, so that a slow network stops
+// no start.
+func (a *antiEntropy) shortenFirstWait(now time.Duration) {
+	if !a.caughtUp() && a.stats.Unanswered == 0 {
+		computing := now - a.round.began
+		a.round.deadline = min(a.round.deadline, now+computing+firstReplyWithin)
 	}
 }
 

@@ -125,6 +125,48 @@ func TestStoreWaitsForALogoutThatOnlyOneOfTwoHoldersHas(t *testing.T) {
 	m.awaitList(store)
 }
 
+// A holder's transport may learn of the new node only after a third node has relayed their heartbeats.
+func TestStoreSoonRepeatsAVerificationWhoseReplyIsLost(t *testing.T) {
+	m := &mixedCluster{t: t}
+	m.startSettledList()
+	store := m.start(false)
+	hasLost := false
+	m.loses = func(to mixedNode, message Message) bool {
+		_, isRound := message.Body.(*Compare)
+		isFirstReply := isRound && to == store && !hasLost
+		hasLost = hasLost || isFirstReply
+		return isFirstReply
+	}
+
+	if m.run(2 * time.Second); !hasLost || !store.Synced() {
+		t.Errorf("after 2 s, a reply is lost: %t; the store has caught up: %t; want both", hasLost, store.Synced())
+	}
+}
+
+func TestStoreVerifiesItsSnapshotWithASlowHolder(t *testing.T) {
+	m := &mixedCluster{t: t}
+	m.startSettledList()
+	store := m.start(false)
+	due := map[time.Duration][]Message{}
+	m.loses = func(to mixedNode, message Message) bool {
+		_, isRound := message.Body.(*Compare)
+		if isRound && to == store {
+			at := m.now + 2*firstReplyWithin
+			due[at] = append(due[at], message)
+		}
+		return isRound && to == store
+	}
+
+	for end := m.now + knownByOthers; !store.Synced(); m.run(50 * time.Millisecond) {
+		for _, message := range due[m.now] {
+			store.Step(m.now, message)
+		}
+		if m.now > end {
+			t.Fatal("the store gives up on every round before its reply arrives")
+		}
+	}
+}
+
 func carriesRecords(m Message) bool {
 	switch m.Body.(type) {
 	case *Batch, *RangeReply, *StateReply, *Supply:
