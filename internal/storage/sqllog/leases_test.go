@@ -1,9 +1,12 @@
 package sqllog
 
 import (
+	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -116,6 +119,68 @@ func TestCloseEndsTheLease(t *testing.T) {
 		n.stop()
 		if n.AwaitLease(n.cfg.Steady()) || n.Promise() == nil {
 			t.Error("a replica that has stopped keeps its lease")
+		}
+	})
+}
+
+// The row expires by the time of the statement, however late the replica sees the answer.
+func TestRenewalCountsFromItsBeginning(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.start()
+		time.Sleep(meetFor)
+		hasRenewed := make(chan struct{})
+		w.change(func() {
+			n.after = func(s statement) {
+				if s == renewPeer && !n.blocksRenewals {
+					n.skip(RegistrationTTL)
+					n.blocksRenewals = true
+					close(hasRenewed)
+				}
+			}
+		})
+
+		<-hasRenewed
+		time.Sleep(FreshFor)
+		if n.checkRegistered() == nil || n.AwaitLease(n.cfg.Steady()) {
+			t.Error("the replica relies on a row that has expired while the answer to its renewal was late")
+		}
+	})
+}
+
+// A listing that is under way may precede the commit, and so miss a replica whose read has missed the logout.
+func TestLogoutSharesNoEarlierListing(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		writer := w.start()
+		time.Sleep(meetFor + readEvery/2)
+		thaw := writer.freeze()
+		var earlier []Peer
+		var earlierLogout sync.WaitGroup
+		earlierLogout.Go(func() { earlier, _ = writer.CurrentPeers(t.Context()) })
+		synctest.Wait()
+
+		holder := w.start()
+		time.AfterFunc(time.Millisecond, thaw)
+		peers, isComplete := writer.CurrentPeers(t.Context())
+		earlierLogout.Wait()
+		if len(earlier) > 0 {
+			t.Fatal("the earlier listing has not preceded the registration")
+		}
+		if _, isFound := findPeer(peers, holder.origin); !isFound || !isComplete {
+			t.Errorf("the later logout finds %v (complete: %t), want the replica that has just registered", peers, isComplete)
+		}
+	})
+}
+
+func TestFailedListingIsIncomplete(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		writer := w.start()
+		w.start()
+		w.change(func() { writer.failure = errDown })
+
+		ctx, cancel := context.WithTimeout(t.Context(), FreshFor)
+		defer cancel()
+		if peers, isComplete := writer.CurrentPeers(ctx); isComplete {
+			t.Errorf("after a failed listing, a logout waits only for %v", peers)
 		}
 	})
 }
