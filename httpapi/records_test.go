@@ -38,7 +38,6 @@ func newRecordsRig(t *testing.T, only issuer.Only, clientRate float64) *recordsR
 	node := must(cluster.Open(t.Context(),
 		cluster.Config{DataDir: t.TempDir(), Logger: quiet, MaxRevocations: smallList}))
 	t.Cleanup(func() { node.Close() })
-	fixtures.Eventually(t, "the node keeps counters", node.KeepsCounters)
 	keys := must(signing.Generate())
 	own := must(issuer.New(
 		issuer.Config{Issuer: apitest.BaseURL, Keys: keys, Checker: node, Revoker: node, Logger: quiet}))

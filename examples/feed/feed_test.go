@@ -81,7 +81,8 @@ with tempfile.NamedTemporaryFile("w") as key:
     key.flush()
     feed = rescind_feed.Feed(["http://127.0.0.1:1"], key.name)
 try:
-    sys.exit(f"it knows that a token is revoked or not: {feed.refuses_token('e30.e30.')}")
+    token = "`+unsigned(map[string]any{}, map[string]any{"iss": "i", "jti": "a"})+`"
+    sys.exit(f"it knows that a token is revoked or not: {feed.refuses_token(token)}")
 except rescind_feed.NotReady:
     pass
 pauses = []
