@@ -75,7 +75,7 @@ func ExampleGuard_Rotate() {
 	defer g.Close()
 	raw := mintWith(jwt.SigningMethodHS256, refreshSecret, jwt.MapClaims{"sub": "ada", "sid": "phone", "jti": "first"})
 	verified, err := g.Rotate(ctx, raw)
-	fmt.Println(verified.Token.Session, err) // Mint the next tokens with this sid.
+	fmt.Println(verified.Token.Session, err) // Mint the next tokens with this sid and the same auth_time.
 
 	_, err = g.CheckRefresh(ctx, raw)
 	fmt.Println(token.Reason(err))

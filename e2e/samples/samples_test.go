@@ -141,10 +141,13 @@ func TestLoginRefusesBadForms(t *testing.T) {
 		}
 		r.beginLogin("").finish().expect(refusal)
 
-		// A login without a limit would wait for the rest of this file, and write it to disk.
-		large := r.send(login, "", "Content-Type: multipart/form-data; boundary=x\r\nContent-Length: 104857600\r\n")
-		large.write("--x\r\nContent-Disposition: form-data; name=file; filename=large\r\n\r\n")
-		large.write(strings.Repeat("a", 16<<10))
+		// A login that reads this whole form would also write a far larger file to disk.
+		const part = "--x\r\nContent-Disposition: form-data; "
+		form := part + "name=user\r\n\r\nada\r\n" +
+			part + "name=file; filename=large\r\n\r\n" + strings.Repeat("a", 16<<10) + "\r\n--x--\r\n"
+		headers := fmt.Sprintf("Content-Type: multipart/form-data; boundary=x\r\nContent-Length: %d\r\n", len(form))
+		large := r.send(login, "", headers)
+		large.write(form)
 		large.expect(refusal)
 	})
 }

@@ -114,7 +114,7 @@ func _(ctx context.Context, g *guard.Guard, raw string, handler http.Handler, op
 }
 
 // the tables of database.md, followers.md and sessions.md
-func _(pool *pgxpool.Pool, g *guard.Guard, job token.Verified, s *sessions.Manager, w http.ResponseWriter) {
+func _(pool *pgxpool.Pool, g *guard.Guard, job *token.Verified, s *sessions.Manager, w http.ResponseWriter) {
 	_ = stdlib.OpenDBFromPool(pool)
 	_ = g.Node().Check(job.Token)
 	var tokens sessions.Tokens
