@@ -161,7 +161,7 @@ func TestReaderInPython(t *testing.T) {
 	for range 2 {
 		n, err := cluster.Open(t.Context(), cluster.Config{
 			DataDir: t.TempDir(), Cluster: "shop", Key: key, Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds},
-			Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+			Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, ServeStale: true,
 		})
 		if err != nil {
 			t.Fatal(err)
