@@ -18,9 +18,11 @@ import (
 //
 // But the new replica's messages arrive. A member therefore dials a registered replica that sends to it by gossip, if
 // memberlist does not know that replica. The replicas of a copy of the database send nothing here, and are not dialled.
+//
+// In a large fleet, a replica may be dialled as soon as it has started, so joinPlanner decides alone.
 
-// newsWithin is how long a member of a small fleet waits for memberlist's news of a sender, before it dials that
-// sender. The news usually comes within that time, so few members dial.
+// newsWithin is how long a member waits for memberlist's news of a sender, before it dials that sender. The news
+// usually comes within that time, so few members dial.
 const newsWithin = 400 * time.Millisecond
 
 // recentSenders collects the senders of messages. Its zero value is empty, and it is safe for concurrent use.
@@ -64,13 +66,8 @@ func (f *fleetReplica) noteSender(path int, sender gossip.Origin) {
 // joinUnknownSenders joins the new replicas whose news this node has missed, until ctx ends.
 func (f *fleetReplica) joinUnknownSenders(ctx context.Context) {
 	for retry.Pause(ctx, newsWithin/2) {
-		wait := newsWithin
-		if f.IsLarge() {
-			wait = spreadWithin // Hundreds of members must not dial one replica.
-		}
-
 		// The sender's next message causes another attempt, and joinRegistered reports a lasting failure.
-		_ = f.contactSome(ctx, f.unknownAmong(f.senders.takeOlder(wait)))
+		_ = f.contactSome(ctx, f.unknownAmong(f.senders.takeOlder(newsWithin)))
 	}
 }
 

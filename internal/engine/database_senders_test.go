@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/gossip"
 	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqlmodel"
@@ -96,6 +97,25 @@ func TestReplicaDialsNobodyIfTheNewsIsOnlyLate(t *testing.T) {
 		time.Sleep(spreadWithin)
 		if dialled := contactsOf(unaware) - before; dialled > 0 {
 			t.Errorf("the replica has dialled %d times, want 0", dialled)
+		}
+	})
+}
+
+// On NATS, the replicas of a copy of the database hear those of the original, and find their registrations.
+func TestOnlyARegisteredSenderOnGossipMayBeDialled(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		r := newDatabaseRig(t, 2)
+		replica := &fleetReplica{Log: r.nodes[0].backend.(*databaseBackend).Log}
+		registered := gossip.Origin(r.nodes[1].backend.Identity().Origin)
+
+		replica.noteSender(natsPath, registered)
+		replica.noteSender(gossipPath, registered+1)
+		if noted := replica.senders.takeOlder(0); len(noted) > 0 {
+			t.Errorf("the replica would dial %v", noted)
+		}
+		replica.noteSender(gossipPath, registered)
+		if noted := replica.senders.takeOlder(0); !noted[registered] {
+			t.Errorf("the replica would dial %v, want %v", noted, registered)
 		}
 	})
 }
