@@ -132,8 +132,8 @@ func TestStoreSoonRepeatsAVerificationWhoseReplyIsLost(t *testing.T) {
 	store := m.start(false)
 	hasLost := false
 	m.loses = func(to mixedNode, message Message) bool {
-		_, isRound := message.Body.(*Compare)
-		isFirstReply := isRound && to == store && !hasLost
+		step, isRound := message.Body.(*Compare)
+		isFirstReply := isRound && step.Hop == 1 && to == store && !hasLost
 		hasLost = hasLost || isFirstReply
 		return isFirstReply
 	}
