@@ -36,7 +36,8 @@ func TestBackends(t *testing.T) {
 			s := newSiteWith(t, cluster.Config{
 				NATS: &cluster.NATS{Embed: embedded.At("127.0.0.1:0")}, OneTime: &cluster.OneTime{Buckets: 1},
 				JoinTimeout: 100 * time.Millisecond, // there is no peer to wait for
-				ServeStale:  true,
+				Name:        "only",
+				Members:     []string{"only"},
 			})
 			relay := newRelay(t, s)
 			backend := startBackend(t, language, file, relay.url)
