@@ -132,6 +132,47 @@ fuzz_one() { # FOLDER TARGET TIME
 # 5 GB. What go test work explores takes seconds.
 model() { go test ./gossip/model -timeout 90m -v -model.full; }
 
+# spin_models checks the models in internal/testing/models. Each rule must hold, and each weakened variant must be
+# refuted, which shows that the model can find a bug.
+spin_models() {
+  local bug rule
+  need spin spin
+  need gcc gcc
+
+  spin_verdict holds leases
+  spin_verdict holds leases -DFOLLOWER
+  spin_verdict holds leases -DLINGER -DGREATEST
+  spin_verdict refuted leases -DLINGER
+  spin_verdict refuted leases -DJUMP
+  for bug in 1 2 3 4 5 6 7; do spin_verdict refuted leases -DBUG=$bug; done
+  for bug in 8 9; do spin_verdict refuted leases -DFOLLOWER -DBUG=$bug; done
+
+  spin_verdict holds roll-call -DNOEXCEPTION
+  spin_verdict holds roll-call -DSTRANGERS
+  spin_verdict holds roll-call -DSTRANGERS -DNOEXCEPTION -DRULE=REJECT
+  spin_verdict refuted roll-call -DSTRANGERS -DNOEXCEPTION
+  for rule in SERVE MAJORITY FORGETS_SILENT EXCUSES_ANY IGNORES_READING; do
+    spin_verdict refuted roll-call -DSTRANGERS -DRULE=$rule
+  done
+}
+
+# spin_verdict reads the verdict from Spin's output, because Spin exits with 0 either way. Only a complete search holds.
+spin_verdict() { # WANTED MODEL [OPTION ...]
+  local wanted=$1 model=$2 dir=$CI_TEMP/spin verdict=undecided
+  shift 2
+  mkdir -p "$dir"
+  cp "internal/testing/models/$model.pml" "$dir"
+  (cd "$dir" && spin "$@" -search -E -m10000000 "$model.pml") >"$dir/out" 2>&1 || true
+
+  if grep -q '^pan:1: assertion violated' "$dir/out"; then
+    verdict=refuted
+  elif grep -q 'errors: 0$' "$dir/out" && ! grep -qE 'Search not completed|depth too small' "$dir/out"; then
+    verdict=holds
+  fi
+  echo "$model $*: $verdict,$(grep -o ' [0-9.e+]* states, stored' "$dir/out")"
+  [ $verdict = "$wanted" ] || { cat "$dir/out"; echo "the verdict should be: $wanted"; return 1; }
+}
+
 # benchmarks runs each Go benchmark once, and each command of bench at its smallest size. It takes the packages from the
 # workspace that runs them.
 benchmarks() {
