@@ -11,6 +11,7 @@
 //
 //	replicas    replicas without a database: scaling, rollouts, and faults of DNS, NATS and the network
 //	database    replicas with PostgreSQL or MariaDB: crashes, restores, failovers, roles and freezes
+//	outages     the default settings in every mode: how long an ended token passes, and whether a good one is refused
 //	sqlstore    the database store, both imports, sessions and the commands, with real servers and each driver
 //	bans        every combination of programs that ban a user, and that lift the ban
 //	sessions    package sessions with Chromium and phones, through rollouts and the promotion of a standby
@@ -44,8 +45,7 @@
 //
 //		s.Separate(site.Drop, nodes[2])
 //		nodes[0].LogOut(token)
-//		s.Observe(3 * time.Second)
-//		nodes[2].Expect("the token at the replica that is cut off", nodes[2].Check(token), http.StatusOK)
+//		s.AwaitStatus(token, http.StatusServiceUnavailable, nodes[2])
 //
 //		s.Repair()
 //		s.AwaitEnded(token, nodes...)
@@ -78,6 +78,8 @@
 //	site.API     an embedded guard, which keeps its list in the Database, or else in memory
 //	site.Server  "rescind serve"; it keeps its list in the Database, or else on a disk that outlasts Kill
 //
+// Servers with disks and peers start only after s.NameMembers(nodes...), or with the variable site.ServeStale.
+//
 // s.ColdStart(3) adds three nodes, starts them, and proves with two tokens that they share a list. s.AddNode() adds one
 // more, and s.Run(nodes...) starts nodes and waits until they serve. n.Start() and s.AwaitServing(nodes...) are the two
 // halves of Run. s.Running() returns the nodes that run, and s.Roll() replaces them one by one. The end of the test
@@ -109,7 +111,7 @@
 //
 // n.LogOut(token) demands 200. n.TryLogOut(token, query) returns the reply instead; the query is "", or one such as
 // "?timeout=1s". A logout gets 200 once the database or another node has it. Without the database it gets 503, and can
-// be repeated. In memory, it gets 202 if the node reaches no other.
+// be repeated. In memory, it gets 202 if the node reaches no majority.
 //
 // A token is good until its logout begins. It has ended once all nodes must refuse it. With a database, that is when
 // its logout gets 200. Without one, a logout needs time to spread: s.AwaitEnded(token, nodes...) waits until those

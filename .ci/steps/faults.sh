@@ -53,6 +53,20 @@ database_faults_with() { # FLAG ...
   report_database_faults "$out"
 }
 
+# quick_outages cuts one of three replicas off from PostgreSQL and its peers, with the default settings.
+quick_outages() { outages_with -faults short; }
+
+outages_with() { # FLAG ...
+  [ "$(id -u)" = 0 ] || skip "network namespaces need root"
+  need ip iproute2
+  need nft nftables
+  need iptables iptables
+  local out=$CI_TEMP/outages why
+  go test -C e2e ./outages -v "$@" >"$out" 2>&1 || { cat "$out"; return 1; }
+  grep -E -- '^ *--- |measured: ' "$out"
+  if why=$(grep -m1 -o 'no site: .*' "$out"); then skip "$why"; fi
+}
+
 # quick_shop injects a few random faults into examples/services. No logged-out token may pass a strict check.
 quick_shop() { shop_with -faults short; }
 

@@ -177,6 +177,18 @@ func Seeds(port string, nodes ...*Node) string {
 	return "RESCIND_GOSSIP_JOIN=" + strings.Join(seeds, ",")
 }
 
+// ServeStale makes a node answer checks however far behind it is. An open cluster with disks does not start without it.
+const ServeStale = "RESCIND_CHECKS_ON_STALE=serve"
+
+// NameMembers makes the nodes the named members of the site's cluster, from each node's next start.
+func (s *Site) NameMembers(nodes ...*Node) {
+	var names []string
+	for _, n := range nodes {
+		names = append(names, n.Name)
+	}
+	s.Env = append(s.Env, "RESCIND_CLUSTER_MEMBERS="+strings.Join(names, ","))
+}
+
 // Nodes returns all nodes that were added.
 func (s *Site) Nodes() []*Node {
 	s.mu.Lock()

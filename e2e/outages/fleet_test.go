@@ -1,0 +1,115 @@
+package outages
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
+	"rescind/internal/testing/sqltest"
+)
+
+func TestMain(m *testing.M) { launch.Main(m, 4) }
+
+// The manual promises these limits. They are repeated here, so that a change in the product cannot relax them.
+const (
+	maxLag          = 10 * time.Second
+	maxJetStreamLag = 15 * time.Second
+	maxRecovery     = 5 * time.Second
+)
+
+// mode is a way to keep the list.
+type mode struct {
+	name     string
+	database sqltest.Kind
+
+	isLight     bool // The replicas use sqlguard, which has no gossip.
+	hasFollower bool // The last node follows the others.
+	hasDisks    bool // The nodes are servers, and named members.
+	hasStream   bool // The nodes are servers, and keep the list in JetStream.
+}
+
+var (
+	postgres  = mode{name: "PostgreSQL", database: sqltest.Postgres}
+	mariaDB   = mode{name: "MariaDB", database: sqltest.MariaDB}
+	light     = mode{name: "sqlguard", database: sqltest.Postgres, isLight: true}
+	followers = mode{name: "followers", database: sqltest.Postgres, hasFollower: true}
+	memory    = mode{name: "memory"}
+	disks     = mode{name: "disks", hasDisks: true}
+	jetStream = mode{name: "JetStream", hasStream: true}
+)
+
+// fleet is a site whose nodes keep their list in one mode.
+type fleet struct {
+	*site.Site
+	mode
+	nodes []*site.Node
+}
+
+// newFleet starts the servers that the mode needs. It adds count nodes, and does not start them.
+func newFleet(t *testing.T, m mode, count int) *fleet {
+	config := site.Config{Program: site.API, Namespaces: true, Gossip: !m.isLight, Database: m.database}
+	if m.hasDisks || m.hasStream {
+		config.Program = site.Server
+	}
+	f := &fleet{Site: site.New(t, config), mode: m}
+	f.nodes = f.AddNodes(count)
+
+	switch {
+	case m.isLight:
+		for _, n := range f.nodes {
+			makeLight(n)
+		}
+	case m.hasFollower:
+		makeFollower(f.nodes[count-1], f.nodes[:count-1])
+	case m.hasDisks:
+		f.NameMembers(f.nodes...)
+	case m.hasStream:
+		nats := f.AddNATS(fmt.Sprintf("jetstream {store_dir: %q, sync_interval: always}", t.TempDir()))
+		f.Env = append(f.Env, nats.Variable(),
+			"RESCIND_STORE_KIND=jetstream", "RESCIND_STORE_REPLICAS=1", "RESCIND_STORE_DANGEROUSLY_ASSUME_SYNC=true")
+	}
+	return f
+}
+
+func makeLight(n *site.Node) {
+	n.API.IsLight = true
+	n.Gossips = false
+}
+
+func makeFollower(n *site.Node, parents []*site.Node) {
+	var feeds []string
+	for _, parent := range parents {
+		feed := net.JoinHostPort(parent.IP, "7947")
+		parent.Env = append(parent.Env, "RESCIND_FOLLOW_LISTEN="+feed)
+		feeds = append(feeds, feed)
+	}
+	n.Env = append(n.Env, "RESCIND_CLUSTER_FOLLOW="+strings.Join(feeds, ","), "RESCIND_GOSSIP_OFF=")
+	n.API.Driver = ""
+	n.Gossips = false
+}
+
+// start runs the nodes, and lets users visit them.
+func (f *fleet) start() *users {
+	f.Run(f.nodes...)
+	f.ProveOneList(f.nodes...)
+	return f.newUsers(f.nodes...)
+}
+
+// expectNoLateToken fails the test if an ended token has passed for longer than the mode allows.
+func (f *fleet) expectNoLateToken(seen tally) {
+	f.T.Helper()
+	limit := maxLag
+	if f.hasStream {
+		limit = maxJetStreamLag
+	}
+	if seen.longestPass > limit {
+		f.T.Errorf("an ended token passed %v after its logout's 200, want at most %v", seen.longestPass, limit)
+	}
+	if seen.logouts == 0 {
+		f.T.Error("no logout got 200, so the test has shown nothing")
+	}
+}
