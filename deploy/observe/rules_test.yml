@@ -72,6 +72,24 @@ tests:
       - expr: count(ALERTS{alertname="RescindNotReady", alertstate="firing"})
         eval_time: 10m
         exp_samples: []
+  - name: RescindChecksRefused fires
+    interval: 15s
+    input_series:
+      - {series: 'rescind_out_of_touch{job="rescind",instance="a"}', values: '0x4 1x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindChecksRefused", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: RescindChecksRefused is silent after a short fault, and while a roll call succeeds
+    interval: 15s
+    input_series:
+      - {series: 'rescind_out_of_touch{job="rescind",instance="recovered"}', values: '0x16 1x1 0x4'}
+      - {series: 'rescind_out_of_touch{job="rescind",instance="outage"}', values: '0x24'}
+      - {series: 'rescind_staleness_bound_seconds{job="rescind",instance="outage"}', values: '1+15x24'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindChecksRefused", alertstate="firing"})
+        eval_time: 4m30s
+        exp_samples: []
   - name: RescindStale fires
     interval: 15s
     input_series:

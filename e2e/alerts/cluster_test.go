@@ -22,7 +22,11 @@ import (
 	"rescind/internal/testing/netfault"
 )
 
-var named = object{"cluster.members": []string{"a", "b", "c"}}
+// A node with a disk and a transport needs one of these settings.
+var (
+	named = object{"cluster.members": []string{"a", "b", "c"}}
+	open  = object{"checks.on-stale": "serve"}
+)
 
 func crash(f *fixture) (fault, fix func()) {
 	a, _, c := f.trio(named)
@@ -31,7 +35,7 @@ func crash(f *fixture) (fault, fix func()) {
 }
 
 func machineLost(f *fixture) (fault, fix func()) {
-	a, b, c := f.trio(nil)
+	a, b, c := f.trio(open)
 	return c.Kill, func() {
 		f.nodes = []*node{a, b}
 		f.writeTargets()
@@ -50,14 +54,20 @@ func majorityLost(f *fixture) (fault, fix func()) {
 	}, func() { b.start(); c.start() }
 }
 
+func minorityLeft(f *fixture) (fault, fix func()) {
+	_, b, c := f.trio(named)
+	return func() { b.Kill(); c.Kill() }, func() { b.start(); c.start() }
+}
+
 func clonedDataDir(f *fixture) (fault, fix func()) {
-	_, _, c := f.trio(nil)
+	_, _, c := f.trio(open)
 	f.awaitReady()
 	c.stop()
 	f.must(os.CopyFS(f.path("copy"), os.DirFS(f.path("c"))))
 	c.start()
 	fault = func() {
-		f.add("copy", object{"gossip.bind": launch.FreeAddr(f), "gossip.join": c.settings["gossip.join"]}).start()
+		gossips := object{"gossip.bind": launch.FreeAddr(f), "gossip.join": c.settings["gossip.join"]}
+		f.add("copy", open).set(gossips).start()
 		f.writeTargets()
 		f.await("the original to give way", c.HasExited)
 	}
@@ -68,7 +78,7 @@ func clonedDataDir(f *fixture) (fault, fix func()) {
 }
 
 func wrongKey(f *fixture) (fault, fix func()) {
-	_, _, c := f.trio(object{"nats.url": f.broker("").url()})
+	_, _, c := f.trio(object{"nats.url": f.broker("").url(), "checks.on-stale": "serve"})
 	f.rescind("keys", "generate", "--dir", "other")
 	fault = func() { c.stop().wipe().set(object{"cluster.key-file": "other/cluster.key"}).start() }
 	return fault, func() {
@@ -80,14 +90,14 @@ func wrongKey(f *fixture) (fault, fix func()) {
 
 // wrongClock embeds the fourth node, since Linux gives no process a wall clock of its own.
 func wrongClock(f *fixture) (fault, fix func()) {
-	a, _, _ := f.trio(nil)
+	a, _, _ := f.trio(open)
 	var ahead atomic.Int64
 	var d *cluster.Node
 	fault = func() {
 		ahead.Store(int64(20 * time.Second))
 		var err error
 		d, err = cluster.Start(cluster.Config{
-			Name: "d", Key: f.key(), DataDir: f.path("d"), Logger: slog.New(slog.DiscardHandler),
+			Name: "d", Key: f.key(), DataDir: f.path("d"), Logger: slog.New(slog.DiscardHandler), ServeStale: true,
 			Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: a.settings["gossip.join"].([]string)},
 			Now:    func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) },
 		})
@@ -121,7 +131,7 @@ func (f *fixture) key() []byte {
 // broadcasts a message so many times a second.
 func insider(f *fixture, times int, message func() []byte) (start, stop func()) {
 	url := f.broker("").url()
-	f.add("a", object{"nats.url": url}).start()
+	f.add("a", open).set(object{"nats.url": url}).start()
 	ring, err := transport.NewRing("rescind", [][32]byte{transport.DeriveKey(f.key(), "seal")})
 	f.must(err)
 	conn, err := nats.Connect(url, nats.Timeout(patience))
@@ -153,7 +163,7 @@ func otherProtocol(f *fixture) (fault, fix func()) {
 func rogue(f *fixture) (fault, fix func()) {
 	start, stop := insider(f, 1, forgedLeave)
 	a := f.nodes[0]
-	b := f.add("b", object{"nats.url": a.settings["nats.url"]}).start() // after a restart, a bound takes a peer
+	b := f.add("b", open).set(object{"nats.url": a.settings["nats.url"]}).start() // after a restart, a bound takes a peer
 	return start, func() {
 		// The key changes before the rogue stops, to show that this locks it out.
 		a.stop()
@@ -209,7 +219,7 @@ var strict = object{"one-time.strict": true, "one-time.dangerously-assume-sync":
 
 func natsDown(f *fixture) (fault, fix func()) {
 	broker := f.broker("")
-	a, token := f.add("a", object{"nats.url": broker.url()}).set(strict).start(), f.token()
+	a, token := f.add("a", open).set(object{"nats.url": broker.url()}).set(strict).start(), f.token()
 	return func() {
 		broker.stop()
 		f.repeat(time.Second, func() { a.consume(token, "strict") })
@@ -219,14 +229,14 @@ func natsDown(f *fixture) (fault, fix func()) {
 func natsTokenChanged(f *fixture) (fault, fix func()) {
 	broker := f.broker("first")
 	f.write("nats.token", "first")
-	f.add("a", object{"nats.url": broker.url(), "nats.token-file": "nats.token"}).start()
+	f.add("a", open).set(object{"nats.url": broker.url(), "nats.token-file": "nats.token"}).start()
 	return func() { broker.stop(); broker.start("second") }, func() { f.write("nats.token", "second") }
 }
 
 func flappingBalancer(f *fixture) (fault, fix func()) {
 	broker := f.broker("")
 	balancer := natstest.NewLink(f, broker.addr)
-	a := f.add("a", object{"nats.url": "nats://" + balancer.Addr()}).start()
+	a := f.add("a", open).set(object{"nats.url": "nats://" + balancer.Addr()}).start()
 	fault = func() { f.repeat(2*time.Second, func() { balancer.Break(); balancer.Restore() }) }
 	return fault, func() { a.set(object{"nats.url": broker.url()}).restart() }
 }
@@ -235,8 +245,8 @@ func flappingBalancer(f *fixture) (fault, fix func()) {
 func (f *fixture) pair(settings object) (a, b *node, way *netfault.Link) {
 	broker := f.broker("")
 	way = natstest.NewLink(f, broker.addr)
-	a = f.add("a", settings).set(object{"nats.url": broker.url()}).start()
-	b = f.add("b", settings).set(object{"nats.url": "nats://" + way.Addr()}).start()
+	a = f.add("a", open).set(settings).set(object{"nats.url": broker.url()}).start()
+	b = f.add("b", open).set(settings).set(object{"nats.url": "nats://" + way.Addr()}).start()
 	return a, b, way
 }
 

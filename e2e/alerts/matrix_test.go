@@ -48,6 +48,7 @@ var matrix = []drill{
 		"RescindNotReady": "Bring back the peers",
 		"RescindStale":    "Bring back a majority",
 	}, majorityLost},
+	{"minority left", advice{"RescindChecksRefused": "bring back a majority"}, minorityLeft},
 	{"isolated", advice{"RescindRefuses": "restore its peers or the network"}, isolated},
 	{"parent lost", advice{"RescindStale": "restore its connection to a parent"}, parentLost},
 	{"followers cut off", advice{"RescindNextRequestNotGuaranteed": "restore its connection"}, followersCutOff},

@@ -97,6 +97,29 @@ groups:
             - For `isolated`, restore its peers or the network. For `not_ready`, let the node finish loading, or correct
             its clock.
           runbook_url: docs/runbooks.md#rescindrefuses
+      - alert: RescindChecksRefused
+        expr: 'rescind_out_of_touch == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Rescind on {{ $labels.instance }} is out of touch, and answers valid tokens with 503"
+          description: >-
+            A node may have missed logouts, so it refuses every token that it does not know to be revoked. Clients keep
+            their tokens, and the node recovers by itself. See docs/library/guarantees.md#when-something-fails.
+          do: >-
+            Restart nothing, and restore the node's contact. Its log and `rescind status` name the cause.
+
+            - With a database that works for others: repair this replica's way to it, its login, or its rights.
+
+            - With a database that is down: a replica has died or is unreachable too, or this program has neither gossip
+            nor NATS. Fix the database. See docs/library/database-outage.md.
+
+            - In memory or with disks: bring back a majority of the members, or repair the network.
+
+            - With JetStream: fix the NATS servers, or the way to them.
+
+            - For a follower, restore its connection to a parent that is in touch.
+          runbook_url: docs/runbooks.md#rescindchecksrefused
       - alert: RescindStale
         expr: 'rescind_staleness_bound_seconds > 10'
         for: 1m
@@ -104,9 +127,9 @@ groups:
         annotations:
           summary: "Rescind on {{ $labels.instance }} may be {{ $value | humanizeDuration }} behind"
           description: >-
-            A node may be more than ten seconds behind; `+Inf` means that it cannot tell how far. It may accept revoked
-            tokens, or answers 503 if `checks.on-stale` is `reject`. With a database, this is the alert for an outage:
-            the replica cannot read the database, or the server refuses writes.
+            A node may be more than ten seconds behind; `+Inf` means that it cannot tell how far. It answers checks with 503,
+            unless the database is down for every replica, or `checks.on-stale` is `serve`. With a database, this is the
+            alert for an outage: the replica cannot read the database, or the server refuses writes.
           do: >-
             Run `rescind status`, which names the store.
 
@@ -731,8 +754,8 @@ groups:
         annotations:
           summary: "Rescind on {{ $labels.instance }} is cut off from most replicas"
           description: >-
-            A replica reaches too few of the members. It may miss logouts, or answers 503 if `checks.on-stale` is
-            `reject`.
+            A replica reaches too few of the members. It confirms no logout, and answers checks with 503. If
+            `checks.on-stale` is `serve`, it misses logouts instead.
           do: >-
             Restore contact with the other replicas. If they are gone for good, remove them from DNS, or run `rescind
             members forget NAME` for each of them, against every remaining replica.
