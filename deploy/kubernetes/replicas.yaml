@@ -11,7 +11,7 @@ kind: Deployment
 metadata:
   name: api
 spec:
-  # Never scale to zero. In an autoscaler, set minReplicas: 2, because its default of 1 leaves the list in one pod.
+  # Never scale to zero. In an autoscaler, set minReplicas: 3, so that a majority remains when one pod is cut off.
   replicas: 3
   selector:
     matchLabels: {app.kubernetes.io/name: api}

@@ -59,6 +59,9 @@ x-settings: &settings
   RESCIND_TOKENS_ISSUERS: /keys/issuers.yaml
   RESCIND_GOSSIP_BIND: 0.0.0.0:7946
   RESCIND_GOSSIP_REGIONAL: "true"
+  # Neither of two equal regions is a majority, so with named members a cut would make both answer 503. This cluster is
+  # open instead, and keeps answering. While the regions are apart, each accepts the tokens that the other has ended.
+  RESCIND_CHECKS_ON_STALE: serve
 
 x-region-a: &region-a
   <<: *settings

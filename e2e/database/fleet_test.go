@@ -63,7 +63,10 @@ func newFleet(t *testing.T, kind sqltest.Kind) *fleet {
 		Program:    site.API,
 		Namespaces: true,
 		Database:   kind,
-		Env:        []string{"GOMAXPROCS=1"}, // The ticks that measure a wait then stop whenever the request cannot run.
+		Env: []string{
+			"GOMAXPROCS=1",  // The ticks that measure a wait then stop whenever the request cannot run.
+			site.ServeStale, // The judge compares the answers of stale replicas with the staleness that they state.
+		},
 	})
 	f.Steady = true // While the database is down, checks work.
 	for host := range f.hosts {

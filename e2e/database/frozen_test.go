@@ -45,7 +45,7 @@ func (r *run) freezeBetweenRequests(requestLength time.Duration) {
 
 	var requests sync.WaitGroup
 	defer requests.Wait()
-	for _, onStale := range []string{"serve", "reject"} {
+	for _, onStale := range []string{"auto", "serve", "reject"} {
 		frozen := r.add(spareHost, "RESCIND_CHECKS_ON_STALE="+onStale)
 		frozen.Start()
 		awaitReady(frozen)

@@ -70,7 +70,7 @@ func TestReplicasKeepTheirList(t *testing.T) {
 			t.Errorf("%s is %v, want %v", c.key, got, c.want)
 		}
 	}
-	for _, advice := range []string{"minReplicas: 2", "startupProbe"} {
+	for _, advice := range []string{"minReplicas: 3", "startupProbe"} {
 		if !strings.Contains(text, advice) {
 			t.Errorf("the manifest does not mention %s", advice)
 		}

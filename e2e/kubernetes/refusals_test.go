@@ -6,9 +6,10 @@ import (
 )
 
 const (
-	inStream     = "store.kind=jetstream,nats.url=nats://nats:4222"
-	bySettings   = "members=false,settings.store.kind=sql,settings.store.url-file=/etc/rescind/secrets/database.url"
-	urlOfAnother = "extraVolumes[0].name=db,extraVolumeMounts[0].name=db,extraVolumeMounts[0].mountPath=/db," +
+	inStream      = "store.kind=jetstream,nats.url=nats://nats:4222"
+	asOpenCluster = "settings.checks.on-stale=serve"
+	bySettings    = "members=false,settings.store.kind=sql,settings.store.url-file=/etc/rescind/secrets/database.url"
+	urlOfAnother  = "extraVolumes[0].name=db,extraVolumeMounts[0].name=db,extraVolumeMounts[0].mountPath=/db," +
 		"settings.store.url-file=/db/database.url,extraVolumes[0].secret.secretName="
 	nameVariable  = "extraEnv[0].name=RESCIND_CLUSTER_NAME,extraEnv[0].value=shop"
 	renamedIssuer = "issuers[0].issuer=shop"
@@ -18,16 +19,16 @@ const (
 // upgrades maps the values of a running release to new values, and those to a part of the refusal.
 var upgrades = map[string]map[string]string{
 	"store.kind=disk": {
-		"store.size=1024Mi":          allowed,
-		"secret.name=new-login":      allowed,
-		"secret.name=other":          "the new cluster key",
-		"store.storageClass=fast":    "only to new volumes",
-		"settings.cluster.name=shop": "cluster.name cannot go",
-		inDatabase:                   "cannot go from disk to sql",
-		bySettings:                   "cannot go from disk to sql",
-		inStream:                     "cannot go from disk to jetstream",
-		"replicas=2":                 "first upgrade with replicas=3 and members=false",
-		"replicas=1":                 "can only change to 3 to 9 names",
+		"store.size=1024Mi":           allowed,
+		"secret.name=new-login":       allowed,
+		"secret.name=other":           "the new cluster key",
+		"store.storageClass=fast":     "only to new volumes",
+		"settings.cluster.name=shop":  "cluster.name cannot go",
+		inDatabase:                    "cannot go from disk to sql",
+		bySettings:                    "cannot go from disk to sql",
+		inStream:                      "cannot go from disk to jetstream",
+		"replicas=2," + asOpenCluster: "first upgrade with replicas=3 and members=false",
+		"replicas=1":                  "can only change to 3 to 9 names",
 
 		"extraEnv[0].name=RESCIND_DATA_DIR,extraEnv[0].value=/data/new": "data.dir cannot go",
 
@@ -69,8 +70,8 @@ var upgrades = map[string]map[string]string{
 		"replicas=1,members=false,settings.store.kind=jetstream,nats.url=nats://nats:4222": "from disk to jetstream",
 		"replicas=3,members=false,settings.store.kind=jetstream,nats.url=nats://nats:4222": "from disk to jetstream",
 	},
-	"replicas=2": {"replicas=3": "First upgrade with replicas=3 and members=false"},
-	"replicas=6": {"replicas=3": "First upgrade with replicas=4", "replicas=4": allowed},
+	"replicas=2," + asOpenCluster: {"replicas=3": "First upgrade with replicas=3 and members=false"},
+	"replicas=6":                  {"replicas=3": "First upgrade with replicas=4", "replicas=4": allowed},
 
 	"settings.cluster.bootstrap=true": {"replicas=5": "First remove settings.cluster.bootstrap"},
 }

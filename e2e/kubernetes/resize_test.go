@@ -56,7 +56,7 @@ func TestResizeToTwoAndBack(t *testing.T) {
 		})
 	}
 
-	switchList("members=false")
+	switchList("members=false," + asOpenCluster)
 	for _, value := range []string{"replicas=2", "replicas=3"} {
 		r.upgrade(value)
 		r.members.settle()

@@ -46,6 +46,7 @@ func newService(t *testing.T) *service {
 		Env:        []string{"RESCIND_LOG_LEVEL=warn"},
 	})}
 	s.nodes = s.AddNodes(served)
+	s.NameMembers(s.nodes...)
 	s.client = s.AddMachine()
 	return s
 }

@@ -52,8 +52,9 @@ func runNode(config []byte) error {
 	}
 	cfg := cluster.Config{
 		Name: c.Name, DataDir: c.Dir, Key: []byte(cmp.Or(c.Key, pathsKey)), JoinTimeout: 5 * time.Second,
-		Bootstrap: len(c.Join) == 0 && c.NATS == "",
-		Logger:    slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
+		ServeStale: true, // The cluster is open.
+		Bootstrap:  len(c.Join) == 0 && c.NATS == "",
+		Logger:     slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}
 	if c.Bind != "" {
 		cfg.Gossip = &cluster.Gossip{Bind: c.Bind, Advertise: c.Advertise, Join: c.Join}

@@ -33,7 +33,7 @@ type kind struct {
 }
 
 var kinds = map[string]kind{
-	"open":  {fresh: time.Second},
+	"open":  {fresh: time.Second, flags: []string{"--checks.on-stale", "serve"}},
 	"named": {fresh: time.Second, majority: true, flags: []string{"--cluster.members", "n0,n1,n2,n3,n4"}},
 	"shared": {fresh: 3 * time.Second, sharedLog: true, flags: []string{
 		"--store.kind", "jetstream", "--store.dangerously-assume-sync=true", "--cluster.forget-after", "2m",

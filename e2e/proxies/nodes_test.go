@@ -128,7 +128,7 @@ func TestRestart(t *testing.T) {
 			s := site.New(t, site.Config{
 				Program: site.Server,
 				Gossip:  true,
-				Env:     []string{"RESCIND_TOKENS_ISSUERS=" + issuers, "RESCIND_SHUTDOWN_DELAY=0s"},
+				Env:     []string{"RESCIND_TOKENS_ISSUERS=" + issuers, "RESCIND_SHUTDOWN_DELAY=0s", site.ServeStale},
 			})
 			nodes := s.Run(s.AddNodes(2)...)
 			url := p.start(t, newBackend(t).URL, [2]string{nodes[0].Addr(), nodes[1].Addr()})

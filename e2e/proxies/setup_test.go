@@ -113,7 +113,8 @@ func open(t testing.TB, name string, join []string) *cluster.Node {
 	t.Helper()
 	node, err := cluster.Start(cluster.Config{
 		Name: name, DataDir: t.TempDir(), JoinTimeout: time.Second, Bootstrap: join == nil, Logger: quiet,
-		Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: join},
+		Gossip:     &cluster.Gossip{Bind: "127.0.0.1:0", Join: join},
+		ServeStale: true, // Two nodes cannot be named members.
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -26,8 +26,6 @@ var (
 	eachTransport = map[string]transports{"gossip": gossipAlone, "nats": natsAlone, "both": both}
 )
 
-const rejectMode = "RESCIND_CHECKS_ON_STALE=reject"
-
 // newPlatform imitates a container platform: each replica, the DNS server and each NATS server has a namespace.
 func newPlatform(t *testing.T, choice transports, env ...string) *site.Site {
 	program := site.Hello

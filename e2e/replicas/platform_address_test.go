@@ -92,7 +92,7 @@ func TestPlatformVirtualIP(t *testing.T) {
 func TestPlatformEightAddresses(t *testing.T) {
 	site.OnlyLong(t)
 	t.Parallel()
-	p := newPlatform(t, gossipAlone, rejectMode)
+	p := newPlatform(t, gossipAlone)
 	p.DNS.SetFaults(site.DNSFaults{Limit: 8})
 	p.ColdStart(11)
 	p.Run(p.AddNode())

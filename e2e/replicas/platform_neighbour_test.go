@@ -10,7 +10,7 @@ import (
 // Two clusters, each with its own name and key, share the seed's name. Both start, roll and shrink as if alone.
 func TestPlatformSharedSeed(t *testing.T) {
 	t.Parallel()
-	p := newPlatform(t, gossipAlone, rejectMode)
+	p := newPlatform(t, gossipAlone)
 	production := p.ColdStart(2)
 	site.Release(p.Good()...)
 	site.Release(p.Ended()...)

@@ -40,20 +40,20 @@ func expectMinorityToRefuse(p *site.Site, minority, majority []*site.Node, split
 	}
 }
 
-func TestPlatformMinorityUnderReject(t *testing.T) {
+func TestPlatformMinority(t *testing.T) {
 	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
 		if choice != gossipAlone {
 			site.OnlyLong(t)
 		}
-		p := newPlatform(t, choice, rejectMode)
+		p := newPlatform(t, choice)
 		pods := p.ColdStart(5)
 		expectMinorityToRefuse(p, pods[:2], pods[2:], func() { p.Separate(site.Drop, pods[:2]...) })
 	})
 }
 
-func TestPlatformSplitNATSUnderReject(t *testing.T) {
+func TestPlatformSplitNATS(t *testing.T) {
 	t.Parallel()
-	p := newPlatform(t, natsAlone, rejectMode)
+	p := newPlatform(t, natsAlone)
 	a, b := p.NATS[0], p.AddNATS()
 	pods := p.Run(append(p.AddNodes(2, a.Variable()), p.AddNodes(3, b.Variable())...)...)
 	p.ProveOneList(pods...)
@@ -64,9 +64,9 @@ func TestPlatformSplitNATSUnderReject(t *testing.T) {
 }
 
 // One machine of four dies and stays in DNS. The others answer without interruption.
-func TestPlatformLosesAMachineUnderReject(t *testing.T) {
+func TestPlatformLosesAMachine(t *testing.T) {
 	t.Parallel()
-	p := newPlatform(t, gossipAlone, rejectMode)
+	p := newPlatform(t, gossipAlone)
 	pods := p.ColdStart(4)
 	p.Steady = true
 	pods[0].Vanish()

@@ -91,9 +91,9 @@ func TestPlatformFirstDeployment(t *testing.T) {
 }
 
 // Six new pods outnumber the two replicas, but are no members while they are slow to start or crash.
-func TestPlatformScalesUpUnderReject(t *testing.T) {
+func TestPlatformScalesUp(t *testing.T) {
 	t.Parallel()
-	p := newPlatform(t, gossipAlone, rejectMode)
+	p := newPlatform(t, gossipAlone)
 	old := p.ColdStart(2)
 	p.Steady = true
 	added := p.AddNodes(6)
@@ -137,10 +137,10 @@ func keepChecking(r *site.Node) (stop func()) {
 }
 
 // A replica under constant load answers every request while others join and leave.
-func TestPlatformJoinsUnderReject(t *testing.T) {
+func TestPlatformJoinsUnderLoad(t *testing.T) {
 	site.OnlyLong(t)
 	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
-		p := newPlatform(t, choice, rejectMode)
+		p := newPlatform(t, choice)
 		r := p.ColdStart(3)[0]
 		defer keepChecking(r)()
 		p.Observe(12 * time.Second) // The replicas are now older than checks.max-staleness.
@@ -187,9 +187,9 @@ func TestPlatformUpgradeAndRollback(t *testing.T) {
 		t.Skip("the test needs the latest release; run .ci/nightly platform")
 	}
 	inParallel(t, eachTransport, func(t *testing.T, choice transports) {
-		for _, onStale := range []string{"serve", "reject"} {
-			t.Run(onStale, func(t *testing.T) {
-				p := newPlatform(t, choice, "RESCIND_CHECKS_ON_STALE="+onStale)
+		for name, env := range map[string][]string{"default": nil, "reject": {"RESCIND_CHECKS_ON_STALE=reject"}} {
+			t.Run(name, func(t *testing.T) {
+				p := newPlatform(t, choice, env...)
 				p.Program.Path = *previousProgram
 				p.ColdStart(3)
 				p.Steady = true

@@ -145,8 +145,10 @@ func (f *fleet) variables(store store, s slot) (env []string) {
 		set("NATS_URL", f.natsURL)
 	case onDisk:
 		set("DATA_DIR", s.dir)
+		env = append(env, site.ServeStale) // Only an open cluster can take a list over from memory.
 	case asParent:
 		set("DATA_DIR", s.dir)
+		env = append(env, site.ServeStale)
 		set("FOLLOW_LISTEN", f.followAddr(s))
 		// After a restart of the parents, followers wait until the killed members are forgotten.
 		set("CLUSTER_FORGET_AFTER", "30s")

@@ -33,14 +33,6 @@ func newCluster(t *testing.T, count int, config site.Config) *cluster {
 	return &cluster{Site: s, workspace: w, nodes: s.AddNodes(count)}
 }
 
-// startCluster runs three nodes.
-func startCluster(t *testing.T, config site.Config) *cluster {
-	t.Helper()
-	c := newCluster(t, 3, config)
-	c.Run(c.nodes...)
-	return c
-}
-
 // jetStream returns the settings of a NATS server that syncs every write.
 func jetStream(t *testing.T) string {
 	return fmt.Sprintf("jetstream { store_dir: %q, sync_interval: always, max_file_store: 1GB }", t.TempDir())

@@ -32,7 +32,9 @@ func (c *cluster) decode(output string, into any) {
 // TestCommands runs the commands that talk to a node, in words and as JSON.
 func TestCommands(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, site.Config{Gossip: true})
+	c := newCluster(t, 3, site.Config{Gossip: true})
+	c.NameMembers(c.nodes...)
+	c.Run(c.nodes...)
 	ada := c.newSession("ada")
 	ben := c.newSession("ben")
 

@@ -57,7 +57,7 @@ func TestDashboardInABrowser(t *testing.T) {
 
 	// What happens elsewhere appears without loading the page again.
 	for i := range 40 {
-		c.logOut(c.nodes[i%3], c.newSession("user"), "?ack=all")
+		c.logOut(c.nodes[i%3], c.newSession("user"), "")
 	}
 	b.reads("#live-events", "sid, accepted elsewhere")
 	b.reads("#live-scopes", "sid")

@@ -6,14 +6,13 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/cmd/node/e2e/internal/site"
-	"rescind/internal/testing/fixtures"
 )
 
 // The drills follow docs/reference/upgrade.md, keys.md and backup.md with real processes under load.

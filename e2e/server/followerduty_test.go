@@ -101,7 +101,7 @@ func TestFollowerWithPendingWrites(t *testing.T) {
 func TestFollowerHonoursItsSettings(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)
-	p.serveMember("data", "--nats.embedded", launch.FreeAddr(t), "--one-time.strict", "true")
+	p.serveMember("data", "--nats.embedded", launch.FreeAddr(t), "--one-time.strict", "true", loneName, loneMember)
 	p.write("node.yaml", "log: {level: info}\n")
 	follower := p.serveFollower("--config", "node.yaml", "--issuer.refresh-mode", "strict",
 		"--issuer.single-session", "subject", "--issuer.single-session-mode", "strict")

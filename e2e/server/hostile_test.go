@@ -111,7 +111,8 @@ func startOpenNode(t *testing.T, prepare string, more ...string) *openNode {
 	cmd := exec.Command("/bin/sh", append([]string{
 		"-c", prepare + ` exec "$0" "$@"`, launch.Rescind(t),
 		"serve", "--http.addr", n.http, "--admin.addr", n.admin, "--grpc.addr", n.grpc, "--gossip.bind", n.gossip,
-		"--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token", "--shutdown.delay", "0s", noPeers,
+		"--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token", "--shutdown.delay", "0s",
+		loneName, loneMember,
 	}, more...)...)
 	cmd.Dir = w.dir
 	n.Process = launch.Start(t, "the node", cmd)

@@ -34,6 +34,7 @@ func TestServeIssues(t *testing.T) {
 		own := []string{
 			"serve", "--node.name", addr, "--http.addr", addr, "--data.dir", addr,
 			"--gossip.bind", gossip[i], "--gossip.join", gossip[0],
+			"--checks.on-stale", "serve", // Two nodes cannot be named members.
 		}
 		w.start(slices.Concat(own, settings)...)
 	}

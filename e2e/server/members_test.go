@@ -11,10 +11,11 @@ import (
 // The node that removes the member answers checks again, and the other node does not.
 func TestForgetADeadMember(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, site.Config{
+	c := newCluster(t, 3, site.Config{
 		Gossip: true,
 		Env:    []string{"RESCIND_CHECKS_ON_STALE=reject", "RESCIND_CHECKS_MAX_STALENESS=1s"},
 	})
+	c.Run(c.nodes...)
 	remover, other, dead := c.nodes[0], c.nodes[1], c.nodes[2]
 	token := c.newSession("alice")
 	for _, n := range []*site.Node{remover, other} {

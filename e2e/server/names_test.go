@@ -30,8 +30,9 @@ func TestServeKeepsRevocationsAcrossChangesOfNames(t *testing.T) {
 		common := []string{
 			"--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token", "--tokens.issuers", "own.yaml",
 		}
+		member := []string{"--gossip.bind", "127.0.0.1:0", "--follow.listen", feed, loneName, loneMember}
 		running = []*launch.Process{
-			w.serve(nodes["member"], append(common, "--gossip.bind", "127.0.0.1:0", "--follow.listen", feed, noPeers)...),
+			w.serve(nodes["member"], append(common, member...)...),
 			w.serve(nodes["follower"], append(common, "--cluster.follow", feed)...),
 		}
 	}

@@ -30,6 +30,7 @@ func TestServe(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3, config)
+			c.NameMembers(c.nodes...)
 			if mode == "embedded" {
 				c.nodes[0].Args = []string{"--nats.embedded"}
 			}
@@ -38,12 +39,12 @@ func TestServe(t *testing.T) {
 			phone := c.newSession("ada")
 			laptop := c.newSession("ada")
 			c.AwaitStatus(phone, http.StatusOK, c.nodes...)
-			c.logOut(c.nodes[0], phone, "?ack=all")
+			c.logOut(c.nodes[0], phone, "")
 			c.AwaitStatus(laptop, http.StatusOK, c.nodes...)
 
 			if mode == "both" { // Nothing is lost without NATS, and the nodes notice its return.
 				c.NATS[0].Kill()
-				c.logOut(c.nodes[1], c.newSession("ada"), "?ack=all")
+				c.logOut(c.nodes[1], c.newSession("ada"), "")
 				c.NATS[0].Start()
 				c.awaitReply(c.nodes[2], "GET /metrics", "", http.StatusOK,
 					`rescind_transport_connected{transport="nats"} 1`)

@@ -33,6 +33,7 @@ var (
 func TestSessionsOfACluster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, site.Config{Gossip: true, NATS: true})
+	c.NameMembers(c.nodes...)
 	for _, n := range c.nodes {
 		n.Args = c.issuing()
 	}

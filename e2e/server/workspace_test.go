@@ -24,8 +24,11 @@ func TestMain(m *testing.M) { launch.Main(m, 6) }
 // demoIssuer is the issuer whose keys 'rescind keys generate' writes.
 const demoIssuer = "https://demo.rescind.invalid"
 
-// noPeers is for a node that gossips and stays alone. It becomes ready only after its join timeout.
-const noPeers = "--cluster.join-timeout=100ms"
+// A node that has a disk and a transport, and stays alone, needs both of these flags.
+const (
+	loneName   = "--node.name=alone"
+	loneMember = "--cluster.members=alone"
+)
 
 // exitUnconfirmed is the exit code for a revocation that too few nodes have confirmed.
 const exitUnconfirmed = 5

@@ -18,8 +18,8 @@ store:
   replicas: 3 # replicas of the JetStream stream
   assumeSync: false # confirms that every NATS server sets sync_interval: always, which Rescind cannot check
 
-# The number of members. A single member tolerates no failure. To change the number with disks, see
-# docs/server/kubernetes.md.
+# The number of members. Run at least three: with disks, a member that reaches no majority answers 503, and so does a
+# follower that reaches no member. To change the number with disks, see docs/server/kubernetes.md.
 replicas: 3
 
 # Lists the pods in cluster.members, if store.kind is disk and replicas is 1, or 3 to 9. A majority of the pods then
@@ -27,6 +27,9 @@ replicas: 3
 # release, upgrade it and then restart all its pods together:
 #
 #   kubectl delete pod -l app.kubernetes.io/instance=RELEASE
+#
+# Pods with disks and without that list form an open cluster, which needs settings.checks.on-stale: serve or reject. See
+# docs/server/disks.md#review-the-defaults.
 members: true
 
 # The Secret that holds admin.token, cluster.key or database.url, and any other file that your settings name. The chart
@@ -65,14 +68,11 @@ gossip:
 # Any other node setting, in the format of node.yaml (docs/reference/configuration.md). If you set http.tls-cert-file
 # and http.tls-key-file, the probes use HTTPS.
 settings: {}
-#  checks: {on-stale: reject, max-staleness: 5s}
-# on-stale is serve, reject or strict. strict needs store.kind: sql.
-# With on-stale: reject and no member list, a pod that dies without shutting down makes the others answer 503 until
-# cluster.forget-after has passed (1h with disks, 2m with jetstream, 30s with sql).
+#  checks: {max-staleness: 5s}
 
-# Makes the readiness probe use /readyz/fresh, so that a member leaves the Services while it is more than
-# checks.max-staleness behind. Use it with checks.on-stale: reject. If all members are stale, for example because the
-# majority is lost, the Services have no endpoints.
+# Makes the readiness probe use /readyz/fresh, so that a member leaves the Services while it is out of touch, and
+# answers checks with 503. If that applies to all members, for example because the majority is lost, the Services have
+# no endpoints.
 readyOnlyIfFresh: false
 
 # Followers add capacity for checks. They need neither a volume nor the cluster key. If you enable them, point your
