@@ -152,6 +152,9 @@ func TestWrongValuesAreRefused(t *testing.T) {
 		needed + "gossip: {enabled: false}":                   "neither gossip.enabled nor nats.url",
 		needed + "store: {kind: jetstream}":                   "nats.url is empty",
 		"issuers: [{issuer: a, audiences: [b]}]":              "audiences",
+		needed + "replicas: 2":                                "needs named members",
+		needed + "replicas: 10":                               "needs named members",
+		needed + "members: false":                             "needs named members",
 		needed + "replicaCount: 5":                            "replicaCount",
 		needed + "grpc: {enabled: true, port: 7946}":          "are the same",
 		needed + "followers: {settings: {admin: {addr: x}}}":  "followers.settings.admin.addr",
@@ -192,9 +195,10 @@ func TestGossipFindsPodsThatAreNotReady(t *testing.T) {
 func TestPodsAreNamedMembers(t *testing.T) {
 	t.Parallel()
 	const three = "[r-rescind-0 r-rescind-1 r-rescind-2]"
+	const open = needed + "settings: {checks: {on-stale: serve}}\n"
 	for values, want := range map[string]string{
-		needed: three, needed + "replicas: 2\n": "<nil>", needed + "replicas: 12\n": "<nil>",
-		needed + "members: false\n":                      "<nil>",
+		needed: three, open + "replicas: 2\n": "<nil>", open + "replicas: 12\n": "<nil>",
+		open + "members: false\n":                        "<nil>",
 		needed + "settings: {cluster: {members: [a]}}\n": "[a]",
 		needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n": "<nil>",
 	} {

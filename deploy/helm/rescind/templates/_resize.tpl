@@ -21,9 +21,9 @@ lookup finds nothing under "helm template", and "helm rollback" renders nothing,
 {{- $majority := add1 (div $from 2) }}
 {{- if or (eq $from $to) (eq $from 0) (not (or $old.members $new.members)) }}
 {{- else if not $old.members }}
-{{- fail (printf "%s, because the running pods have no member list. First upgrade with replicas=%d and members=false, and wait until all pods are ready. Then upgrade with members=true, and %s." $cannot $to $restart) }}
+{{- fail (printf "%s, because the running pods have no member list. First upgrade with replicas=%d and members=false, with settings.checks.on-stale=serve, and wait until all pods are ready. Then upgrade with members=true, and %s." $cannot $to $restart) }}
 {{- else if or (not $new.members) (eq $to 1) }}
-{{- fail (printf "%s, because a running member list can only change to 3 to 9 names. To run without a list and its majority guarantees, first upgrade with replicas=%d and members=false, %s, and wait until they are ready. Then change replicas." $cannot $from $restart) }}
+{{- fail (printf "%s, because a running member list can only change to 3 to 9 names. To run without a list and its majority guarantees, first upgrade with replicas=%d and members=false, with settings.checks.on-stale=serve, %s, and wait until they are ready. Then change replicas." $cannot $from $restart) }}
 {{- else if not (dig "annotations" "rescind/reloads-members" "" $map.metadata) }}
 {{- fail (printf "%s, because the running pods cannot reload their member list. First upgrade the chart and the image with replicas=%d, and wait for the rollout. Then change replicas." $cannot $from) }}
 {{- else if or $old.bootstrap $new.bootstrap }}

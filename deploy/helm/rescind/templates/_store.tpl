@@ -96,3 +96,15 @@ revocations. An entry counts as renamed if a new name has taken over one of its 
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{/* A node with a disk and peers starts only with named members, or with a choice of what it does while it is stale. */}}
+{{- define "rescind.checkOpenCluster" -}}
+{{- $config := include "rescind.config" . | fromYaml }}
+{{- $isSettled := or $config.cluster.members (has (dig "checks" "on-stale" "" $config) (list "serve" "reject")) }}
+{{- range .Values.extraEnv }}
+{{- if has .name (list "RESCIND_CHECKS_ON_STALE" "RESCIND_CLUSTER_MEMBERS") }}{{ $isSettled = true }}{{ end }}
+{{- end }}
+{{- if and (eq $config.store.kind "disk") (not $isSettled) }}
+{{- fail "a cluster with disks needs named members: set members=true and replicas to 1, or 3 to 9. For an open cluster, set settings.checks.on-stale to serve or reject. See docs/server/disks.md#review-the-defaults" }}
+{{- end }}
+{{- end }}

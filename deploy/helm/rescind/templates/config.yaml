@@ -1,7 +1,9 @@
+{{- include "rescind.checkSecrets" . }}
 {{- include "rescind.check" . }}
 {{- include "rescind.checkStore" . }}
 {{- include "rescind.checkVolumes" . }}
 {{- include "rescind.checkResize" . }}
+{{- include "rescind.checkOpenCluster" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
