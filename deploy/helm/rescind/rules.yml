@@ -20,7 +20,7 @@ groups:
           summary: "Rescind on {{ $labels.instance }} is down"
           description: >-
             Prometheus cannot scrape a node. Either the process has stopped, or its metrics are unreachable. `rescind
-            status --addr NODE` shows which. If `admin.addr` is set, only that address serves `/metrics`.
+            status --addr URL` shows which. If `admin.addr` is set, only that address serves `/metrics`.
           do: >-
             Read the last log line, and start the process if it has stopped.
 

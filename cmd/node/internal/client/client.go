@@ -12,7 +12,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -38,12 +37,14 @@ type clientFlags struct {
 	addr, adminFile, caFile *string
 	certFile, keyFile       *string
 	json                    *bool
+
+	isProbe bool // The command sends no token.
 }
 
 // addClientFlags adds those flags to fs. The default of --addr is localAddr(first...).
 func addClientFlags(fs *pflag.FlagSet, first ...string) clientFlags {
 	return clientFlags{
-		addr:      fs.String("addr", localAddr(first...), "address of the node: host:port or a URL"),
+		addr:      fs.String("addr", localAddr(first...), "address of the node: a URL, or host:port on this machine"),
 		adminFile: fs.String("admin-token-file", fromEnvironment("RESCIND_ADMIN_TOKEN_FILE"), "file with the admin token"),
 		caFile: fs.String("ca-file", fromEnvironment("RESCIND_HTTP_TLS_CERT_FILE"),
 			"file with CA certificates to trust in addition to the system's, in PEM"),
@@ -102,15 +103,12 @@ func (f clientFlags) action(run func(*apiClient, context.Context, Env) error) fu
 }
 
 func (f clientFlags) newClient() (*apiClient, error) {
-	base := userfile.Value(*f.addr)
-	if !strings.Contains(base, "://") {
-		base = "http://" + base
-	}
-	if u, err := url.Parse(base); err != nil || u.Host == "" {
-		return nil, Usage("--addr is %q; use host:port or a URL", *f.addr)
+	base, err := baseURL(*f.addr, !f.isProbe)
+	if err != nil {
+		return nil, err
 	}
 	c := &apiClient{
-		base: strings.TrimSuffix(base, "/"), json: *f.json,
+		base: base, json: *f.json,
 		http: http.Client{Timeout: 70 * time.Second, CheckRedirect: noRedirect},
 	}
 	settings, err := f.tls()

@@ -15,6 +15,7 @@ func HealthcheckCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "healthcheck", Short: "Exit with 0 if the node is ready", Args: onlyAddr}
 	fresh := Flags(cmd).Bool("fresh", false, "also fail while the node's staleness exceeds checks.max-staleness")
 	flags := addClientFlags(Flags(cmd), httpAddr, adminAddr)
+	flags.isProbe = true
 	cmd.RunE = flags.action(func(c *apiClient, ctx context.Context, _ Env) error {
 		if *fresh {
 			return c.healthcheck(ctx, "/readyz/fresh")
