@@ -13,6 +13,7 @@ import (
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/preset"
 	"rescind/internal/rules"
+	"rescind/internal/wiring/settingtext"
 	"rescind/token"
 )
 
@@ -287,6 +288,22 @@ func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
 			wantURL+"; an attacker who can change the keys in transit can forge tokens")
 	}
 	r.algorithms(key+".algorithms", i, fieldOf(n, "algorithms"))
+	r.hiddenQueries(key, i, n)
+}
+
+// hiddenQueries refuses the URLs that were copied from the output of Print, which lacks their queries.
+func (r *issuerReader) hiddenQueries(key string, i *Issuer, n *yaml.Node) {
+	check := func(field string, urls ...string) {
+		for _, u := range urls {
+			if strings.HasSuffix(u, settingtext.HiddenQuery) {
+				r.badField(key, field, u, n, "use the URL with its query, which 'rescind config print' has hidden")
+			}
+		}
+	}
+	check("jwks-url", i.JWKSURL)
+	check("events-poll-url", i.EventsPollURL)
+	check("status-lists", i.StatusLists...)
+	check("status-jwks-url", i.StatusKeysURL)
 }
 
 // applyPreset replaces the preset of i by the fields that it stands for.

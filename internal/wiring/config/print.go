@@ -8,11 +8,13 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"rescind/internal/wiring/settingtext"
 )
 
 // Print writes every setting in effect as a settings file that loads to the same Config, with a comment on where each
-// comes from. It shows the paths of secrets and never their content. With changed, it leaves out what is at its
-// default.
+// comes from. It shows the paths of secrets and never their content, and hides a URL's query, which may hold a key.
+// With changed, it leaves out what is at its default.
 func (c *Config) Print(w io.Writer, changed bool) error {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	sections := map[string]*yaml.Node{}
@@ -27,7 +29,7 @@ func (c *Config) Print(w io.Writer, changed bool) error {
 			sections[name] = section
 			root.Content = append(root.Content, scalar(name), section)
 		}
-		k, v := scalar(key), node(s.show())
+		k, v := scalar(key), printable(s)
 		if v.Kind == yaml.SequenceNode && len(v.Content) > 0 && v.Style != yaml.FlowStyle {
 			k.HeadComment = c.sources[s.Key] // a block has no line of its own
 		} else {
@@ -53,13 +55,41 @@ func (c *Config) PrintJSON(w io.Writer, changed bool) error {
 	all := map[string]entry{}
 	for _, s := range c.settings() {
 		if !changed || c.Given(s.Key) {
-			all[s.Key] = entry{plainValue(node(s.show())), c.sources[s.Key]}
+			all[s.Key] = entry{plainValue(printable(s)), c.sources[s.Key]}
 		}
 	}
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
 	return enc.Encode(all)
+}
+
+// printable returns the value of s without the queries of web addresses. The codec cannot hide them, because a reload
+// compares what it shows, and must notice a new key.
+func printable(s setting) *yaml.Node {
+	value := node(s.show())
+	hideQueries(s.Key, value)
+	return value
+}
+
+// fetchedURL matches the names of settings, and of fields of issuers, with an address to which the node sends requests.
+var fetchedURL = regexp.MustCompile(`(-url|-endpoint|status-lists)$`)
+
+func hideQueries(key string, n *yaml.Node) {
+	switch n.Kind {
+	case yaml.ScalarNode:
+		if address, _, hasQuery := strings.Cut(n.Value, "?"); hasQuery && fetchedURL.MatchString(key) {
+			n.Value = address + settingtext.HiddenQuery
+		}
+	case yaml.SequenceNode:
+		for _, item := range n.Content {
+			hideQueries(key, item)
+		}
+	case yaml.MappingNode:
+		for i := 0; i+1 < len(n.Content); i += 2 {
+			hideQueries(n.Content[i].Value, n.Content[i+1])
+		}
+	}
 }
 
 // plainValue returns n with every scalar as text: a name such as 12 must not turn into a number.

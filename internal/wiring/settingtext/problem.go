@@ -56,10 +56,17 @@ var credentials = regexp.MustCompile(`(?s)^.*@|//[^/@,\[]*:[^/@,]*[^0-9/@,][^/@,
 
 var urlStart = regexp.MustCompile(`^\W*[a-z][\w+.-]*://`)
 
-// Repeatable returns what a problem may repeat of a value: a URL without its login, and nothing of a possible secret.
+// HiddenQuery stands in place of the query of a URL, which may hold a key.
+const HiddenQuery = "?..."
+
+// Repeatable returns what a problem may repeat of a value: a URL without its login and its query, and nothing of a
+// possible secret.
 func Repeatable(value string) string {
 	if urlStart.MatchString(value) {
 		value = credentials.ReplaceAllString(value, userfile.Hidden)
+		if address, _, hasQuery := strings.Cut(value, "?"); hasQuery {
+			value = address + HiddenQuery
+		}
 	}
 	if userfile.MayBeSecret(value) {
 		return ""
