@@ -30,6 +30,10 @@ func expectCopied[From, To any](t *testing.T, convert func(From) To) {
 			continue // The drivers get this field; see TestNATSOfTheProgram.
 		}
 
+		if field.Anonymous && field.Type.Size() == 0 {
+			continue // This field only hides the secrets.
+		}
+
 		var from From
 		reflect.ValueOf(&from).Elem().FieldByIndex(field.Index).Set(nonZero(field.Type))
 		if reflect.ValueOf(convert(from)).FieldByName(field.Name).IsZero() {

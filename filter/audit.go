@@ -15,7 +15,7 @@ func (s *Set) Audit(turn uint64) bool {
 	defer w.mu.Unlock()
 	found, matched := newTally(), true
 	for r := range s.views[shard].Load().all(shard) {
-		found.add(s.summing, r)
+		found.add(s.summing.Get(), r)
 		matched = matched && s.mayHold(uint128{r.Digest.Hi, r.Digest.Lo})
 	}
 	if !matched {

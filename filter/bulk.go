@@ -65,7 +65,7 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 			s.addToFilter(r.Digest)
 		}
 	}
-	w.addAll(s.summing, records, inserted)
+	w.addAll(s.summing.Get(), records, inserted)
 	return inserted
 }
 

@@ -109,7 +109,7 @@ func (s *Set) chunk(g recordfmt.Range, records []rescind.Record, n int) []record
 			p.Range.To = between(recordfmt.PlaceOf(records[last-1]), recordfmt.PlaceOf(records[last]))
 		}
 		for _, r := range records[first:last] {
-			p.Sum = p.Sum.Plus(s.summing.sumOf(r))
+			p.Sum = p.Sum.Plus(s.summing.Get().sumOf(r))
 		}
 		parts, from = append(parts, p), p.Range.To
 	}
@@ -168,7 +168,7 @@ func (s *Set) sumShard(shard uint64, g recordfmt.Range, yield func(recordfmt.Buc
 		case some:
 			var part recordfmt.Sum
 			for r := range s.views[shard].Load().within(shard, only(g, b)) {
-				part = part.Plus(s.summing.sumOf(r))
+				part = part.Plus(s.summing.Get().sumOf(r))
 			}
 			if part.Count > 0 {
 				yield(b, part)

@@ -50,7 +50,7 @@ func TestRangesModel(t *testing.T) {
 			for _, r := range model {
 				if at := recordfmt.PlaceOf(r); !at.Less(g.From) && at.Less(g.To) {
 					records = append(records, r)
-					sum = sum.Plus(s.summing.sumOf(r))
+					sum = sum.Plus(s.summing.Get().sumOf(r))
 				}
 			}
 			slices.SortFunc(records, byPlace)

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/recordfmt"
+	"rescind/internal/secret"
 )
 
 // A set is divided into the shards that package recordfmt defines.
@@ -20,8 +21,8 @@ const (
 // Set is the set of live revocations. All its methods are safe for concurrent
 // use.
 type Set struct {
-	prf     *prf // of identifiers
-	summing *prf
+	prf     secret.Pointer[prf] // of identifiers
+	summing secret.Pointer[prf]
 	issuers issuerCache
 
 	// Readers load a shard's filter first and its view second. Neither is ever nil. Once a writer has released the
@@ -56,6 +57,8 @@ type writer struct {
 
 // Options configures a Set.
 type Options struct {
+	secret.Redacted[Options]
+
 	// Key is the secret for all digests: 16 bytes for identifiers and 16 for the sums. All nodes of a cluster must
 	// use the same key for as long as they keep their data.
 	Key [32]byte
@@ -72,8 +75,8 @@ type Options struct {
 // New returns an empty set.
 func New(o Options) *Set {
 	s := &Set{
-		prf:     newPRF([16]byte(o.Key[:16])),
-		summing: newPRF([16]byte(o.Key[16:])),
+		prf:     secret.Hide(newPRF([16]byte(o.Key[:16]))),
+		summing: secret.Hide(newPRF([16]byte(o.Key[16:]))),
 		counts:  recordCounts{max: o.Max, maxBytes: o.MaxBytes},
 	}
 	s.loading.Store(o.Loading)
@@ -90,7 +93,7 @@ func New(o Options) *Set {
 }
 
 // Digest returns the digest of k, which must be valid.
-func (s *Set) Digest(k rescind.Key) rescind.Digest { return s.prf.digest(k) }
+func (s *Set) Digest(k rescind.Key) rescind.Digest { return s.prf.Get().digest(k) }
 
 // Revoked reports whether a record covers t. It does not block, and skips all empty scopes with one atomic load. It
 // allocates only to cache a new issuer, or a new pair of client_id and kid.
@@ -102,7 +105,7 @@ func (s *Set) Revoked(t *rescind.Token) bool {
 	k := s.issuers.same(t.Issuer) // This fast lookup compares only the addresses of the strings.
 	if k == nil {
 		var uncached knownIssuer
-		k = s.issuers.get(s.prf, t.Issuer, &uncached)
+		k = s.issuers.get(s.prf.Get(), t.Issuer, &uncached)
 	}
 
 	holdsOnlyJTIs := held == 1<<rescind.ScopeJTI
@@ -115,7 +118,7 @@ func (s *Set) Revoked(t *rescind.Token) bool {
 	}
 
 	// One hash suffices. The Bloom filter rules out most tokens, and the exact tables decide on the others.
-	h := s.prf.one(&k.start, t.ID)
+	h := s.prf.Get().one(&k.start, t.ID)
 	return s.mayHold(h) && t.ID != "" && s.confirm(k, rescind.ScopeJTI, h, t.IssuedAt)
 }
 
@@ -123,7 +126,7 @@ func (s *Set) Revoked(t *rescind.Token) bool {
 // processor can overlap the work.
 func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
 	var hashes [rescind.ScopeSub]uint128 // indexed by scope-1
-	hash(s.prf, &k.start, &t.ID, len(hashes), &hashes[0])
+	hash(s.prf.Get(), &k.start, &t.ID, len(hashes), &hashes[0])
 	added := s.counts.cachedScopeAdds.Load()
 	if held&cachedScopes != 0 && !k.negatives.holds(t, added) { // overlaps with the hashing
 		return s.revokedByAll(k, t, held, added, &hashes)
@@ -136,7 +139,7 @@ func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
 // must have read added before any of the lookups.
 func (s *Set) revokedByAll(k *knownIssuer, t *rescind.Token, held, added uint64, own *[rescind.ScopeSub]uint128) bool {
 	hashes := [rescind.ScopeIss]uint128{own[0], own[1], own[2], rescind.ScopeIss - 1: k.self}
-	hash(s.prf, &k.start, &t.ClientID, int(rescind.ScopeKID-rescind.ScopeSub), &hashes[rescind.ScopeClientID-1])
+	hash(s.prf.Get(), &k.start, &t.ClientID, int(rescind.ScopeKID-rescind.ScopeSub), &hashes[rescind.ScopeClientID-1])
 	maybe := s.mayHoldEach(hashes[:], held|cachedScopes)
 	if maybe&cachedScopes == 0 {
 		k.negatives.remember(t, added, hashes[0].hi)
@@ -247,8 +250,8 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 			} else {
 				s.publish(shard, v.with(shard, joined))
 			}
-			w.remove(s.summing, old)
-			w.add(s.summing, joined)
+			w.remove(s.summing.Get(), old)
+			w.add(s.summing.Get(), joined)
 			return joined, true, nil
 		}
 	}
@@ -263,7 +266,7 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	if cachedScopes>>r.Digest.Scope()&1 != 0 {
 		s.counts.cachedScopeAdds.Add(1) // last, so a check that sees the new count also finds the record
 	}
-	w.add(s.summing, r)
+	w.add(s.summing.Get(), r)
 	return r, true, nil
 }
 
@@ -303,7 +306,7 @@ func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 	forget := func(r rescind.Record) bool { return r.Lapsed(now) || s.withdrawn.replace(r) }
 	s.publish(shard, s.views[shard].Load().without(shard, forget, func(r rescind.Record) {
 		gone[r.Digest.Scope()]++
-		w.remove(s.summing, r)
+		w.remove(s.summing.Get(), r)
 		if r.Withdraws() {
 			s.withdrawn.remove(r) // the records that it replaced have already expired
 		}

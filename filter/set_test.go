@@ -144,7 +144,7 @@ func TestModel(t *testing.T) {
 func checkSums(t *rapid.T, s *Set, model map[rescind.Digest]rescind.Record) {
 	want := newTally()
 	for _, r := range model {
-		want.add(s.summing, r)
+		want.add(s.summing.Get(), r)
 	}
 	for b, sum := range want.sums {
 		bucket := recordfmt.Range{From: recordfmt.Bound{Bucket: b}, To: recordfmt.Bound{Bucket: b + 1}}

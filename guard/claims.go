@@ -9,6 +9,7 @@ import (
 	"rescind/internal/logout"
 	"rescind/internal/nodeapi"
 	"rescind/internal/rules"
+	"rescind/internal/secret"
 	"rescind/token"
 )
 
@@ -17,6 +18,8 @@ import (
 //
 // All methods of a Guard identify a token in the same way, so each of them sees the logouts that the others make.
 type Claims struct {
+	secret.Redacted[Claims]
+
 	// Raw is the token, and is required. The guard still recognises the token if its holder changes white space, the
 	// spelling of Base64 or hexadecimal, or a JWT's signature. A token in JSON serialisation is refused. Any other
 	// change looks like a different token, which may escape the logout. Examples are a changed ECDSA signature outside
@@ -68,7 +71,9 @@ func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
 }
 
 func (g *Guard) vouch(c Claims) token.Vouched {
-	return g.verifier.Vouch(g.issuer.Issuer, token.OwnClaims(c))
+	return g.verifier.Vouch(g.issuer.Get().Issuer, token.OwnClaims{
+		Raw: c.Raw, ID: c.ID, User: c.User, Session: c.Session, IssuedAt: c.IssuedAt, ExpiresAt: c.ExpiresAt,
+	})
 }
 
 // strictIfOn falls back to the mode rescind.Available if strict mode is off. A follower learns that only by trying.

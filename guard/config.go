@@ -20,6 +20,7 @@ import (
 	"rescind"
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/recordfmt"
+	"rescind/internal/secret"
 	"rescind/token"
 )
 
@@ -29,6 +30,8 @@ const DefaultIssuer = recordfmt.GuardIssuer // "app"
 
 // Config describes the application's tokens. Set Lifetime, and Secret or Issuer.
 type Config struct {
+	secret.Redacted[Config]
+
 	// Secret is the application's HMAC secret, of at least 32 random bytes. HS384 needs 48 bytes, and HS512 needs 64.
 	// The user claim may be a number. Tokens may have any iss or none, unless Issuer.Issuer or Issuer.IssuerAliases is
 	// set. aud is checked only if Issuer.Audience is set.

@@ -34,7 +34,7 @@ func (g *Guard) revokeByName(ctx context.Context, req logout.Request) error {
 // factsByName describes a call that has no token.
 func (g *Guard) factsByName() issuertext.Logout {
 	iss, hasSeenToken := g.first.iss()
-	return issuertext.Logout{Own: g.issuer, HasSeenToken: hasSeenToken, Iss: iss}
+	return issuertext.Logout{Own: *g.issuer.Get(), HasSeenToken: hasSeenToken, Iss: iss}
 }
 
 // filingByName decides how to file a logout that names a user or a session. It reads rescind_settings each time,
@@ -50,7 +50,7 @@ func (g *Guard) filingByName() (issuertext.Filing, error) {
 		return issuertext.Filing{}, err
 	}
 	filing, err := issuertext.File(facts, table)
-	filing.Neighbours = table.Neighbours(g.issuer.Issuer)
+	filing.Neighbours = table.Neighbours(g.issuer.Get().Issuer)
 	return filing, err
 }
 
@@ -65,7 +65,8 @@ func (g *Guard) filingByToken(iss string, proof issuertext.Proof) (issuertext.Fi
 	if err != nil {
 		return issuertext.Filing{}, err
 	}
-	return issuertext.File(issuertext.Logout{Own: g.issuer, HasSeenToken: hasSeenToken, Iss: iss, Proof: proof}, table)
+	own := *g.issuer.Get()
+	return issuertext.File(issuertext.Logout{Own: own, HasSeenToken: hasSeenToken, Iss: iss, Proof: proof}, table)
 }
 
 // readersOf implements hooks.Verifier.Readers.
@@ -85,7 +86,7 @@ func (g *Guard) namesForAdmin(issuer string) hooks.Names {
 	switch {
 	case err != nil:
 		return issuertext.Unread()
-	case issuer != g.issuer.Issuer:
+	case issuer != g.issuer.Get().Issuer:
 		return table.NamesOf(issuer)
 	}
 	return issuertext.FileForAdmin(facts, table)
@@ -94,12 +95,12 @@ func (g *Guard) namesForAdmin(issuer string) hooks.Names {
 // readSettings reads rescind_settings. It warns once if the guard's application may go by two names.
 func (g *Guard) readSettings(hasSeenToken bool) (issuertext.Table, error) {
 	table, err := g.recorded.Read(hasSeenToken)
-	if rivals := table.RivalsOf(g.issuer.Issuer); len(rivals) > 0 {
+	if rivals := table.RivalsOf(g.issuer.Get().Issuer); len(rivals) > 0 {
 		g.mismatches.warn(fmt.Sprintf("the issuer names %q and %q may share a secret, and a ban under one may not apply "+
 			"under the other. If they are one application, set the same guard.Config.Issuer.Issuer in all of its "+
 			"programs, keep any name that its API has had in IssuerAliases, and then delete the row of the unused name in "+
 			"rescind_settings. Otherwise give each a name",
-			g.issuer.Issuer, rivals[0]))
+			g.issuer.Get().Issuer, rivals[0]))
 	}
 	return table, err
 }

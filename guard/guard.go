@@ -24,6 +24,7 @@ import (
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
 	"rescind/internal/rotation"
+	"rescind/internal/secret"
 	"rescind/token"
 )
 
@@ -46,10 +47,10 @@ type Node interface {
 type Guard struct {
 	//lint:ignore U1000 host.Of reaches this field.
 	sessionHost
-	typeName
+	secret.Named[Guard]
 
 	node      Node
-	issuer    token.TrustedIssuer
+	issuer    secret.Pointer[token.TrustedIssuer]
 	userClaim string
 	verifier  *token.Verifier
 	places    token.Places
@@ -57,7 +58,7 @@ type Guard struct {
 	logouts   *logout.Service
 	rotations *logout.Service // a copy of logouts with a quota of its own
 	log       *slog.Logger
-	backend   Backend // nil unless the guard owns its node
+	backend   secret.Pointer[Backend] // nil unless the guard owns its node
 
 	closed atomic.Bool
 
@@ -154,7 +155,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 
 	g := &Guard{
 		node:          node,
-		issuer:        issuer,
+		issuer:        secret.Hide(&issuer),
 		userClaim:     cfg.UserClaim,
 		verifier:      verifier,
 		places:        slices.Clone(cfg.TokenFrom),
@@ -203,10 +204,10 @@ func (g *Guard) Close() error {
 	g.closed.Store(true)
 	host.Of(g).Close()
 	defer g.verifier.Close()
-	if g.backend == nil {
+	if g.backend.Get() == nil {
 		return nil
 	}
-	return g.backend.Close()
+	return (*g.backend.Get()).Close()
 }
 
 // Protect passes a request to next only if the request has a valid access token that has not been logged out. The
@@ -265,6 +266,6 @@ func (g *Guard) ReadyFresh(w http.ResponseWriter, r *http.Request) {
 }
 
 func (g *Guard) status() token.IssuerStatus {
-	status, _ := g.verifier.Issuer(g.issuer.Issuer)
+	status, _ := g.verifier.Issuer(g.issuer.Get().Issuer)
 	return status
 }

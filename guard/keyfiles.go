@@ -74,12 +74,12 @@ func (g *Guard) rereadKeys(ctx context.Context, files keyFiles) {
 			continue
 		}
 
-		err := g.verifier.SetIssuers([]token.TrustedIssuer{g.issuer})
+		err := g.verifier.SetIssuers([]token.TrustedIssuer{*g.issuer.Get()})
 		switch {
 		case err == nil:
 			files.loaded = now
 			failed = nil
-			g.log.Info("reloaded the issuer's keys", "iss", g.issuer.Issuer)
+			g.log.Info("reloaded the issuer's keys", "iss", g.issuer.Get().Issuer)
 		case !slices.Equal(now, failed):
 			failed = now
 			g.log.Warn("a key file is unusable, so the previous keys stay in effect; repair it before the next restart",

@@ -160,7 +160,7 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 		return err
 	}
 
-	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: g.issuer.Issuer, ID: user}
+	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: g.issuer.Get().Issuer, ID: user}
 	before, complete := g.verifier.UserCompanions(key)
 	req := logout.Request{Revocation: rescind.Revocation{Key: key}, Before: before, Action: action}
 	if err := g.revokeByName(rescind.AsAdministrator(ctx), req); err != nil {
@@ -176,14 +176,15 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	if !complete && action != logout.Reinstate {
 		return &rescind.InvalidError{Field: "user", Problem: fmt.Sprintf("may still refresh: the access tokens have "+
 			"ended, but refresh tokens lack the claim %s (guard.Config.UserClaim); add it to them",
-			cmp.Or(g.issuer.SubjectClaim, "sub"))}
+			cmp.Or(g.issuer.Get().SubjectClaim, "sub"))}
 	}
 	return nil
 }
 
 // hasSeenOnlyUnnamedUsers reports whether the guard has seen users' tokens, and none had the claim with the user.
 func (g *Guard) hasSeenOnlyUnnamedUsers() bool {
-	if g.issuer.SubjectClaim == "sub" { // The application says that its users have sub, so other tokens are no users'.
+	// The application says that its users have sub, so other tokens are no users'.
+	if g.issuer.Get().SubjectClaim == "sub" {
 		return false
 	}
 
@@ -216,7 +217,7 @@ func (g *Guard) hasSeenOnlyOtherForms(field, id string) bool {
 	if field == "sid" {
 		return g.status().WithSession
 	}
-	return len(g.verifier.SubjectWarnings(g.issuer.Issuer, id)) > 0
+	return len(g.verifier.SubjectWarnings(g.issuer.Get().Issuer, id)) > 0
 }
 
 // checkNotAToken returns an error if the application has passed one of its tokens in place of a user.
@@ -244,7 +245,7 @@ func (g *Guard) isWholeToken(id string) bool {
 // errNoUser reports that tokens lack the claim that names the user. The parameter which starts the clause, as in
 // "this token has".
 func (g *Guard) errNoUser(which string) error {
-	claim := cmp.Or(g.issuer.SubjectClaim, "sub")
+	claim := cmp.Or(g.issuer.Get().SubjectClaim, "sub")
 	return &rescind.InvalidError{Field: "sub", Problem: fmt.Sprintf(
 		"is unknown: %s no claim %s; set guard.Config.UserClaim to the claim that names the user", which, claim)}
 }

@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/guard/internal/host"
 	"rescind/internal/offline"
+	"rescind/internal/secret"
 	"rescind/token"
 )
 
@@ -66,7 +67,7 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	if err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
-	g.backend = b
+	g.backend = secret.Hide(&b)
 	if isFollower {
 		g.mismatches.datesAccess = true
 		g.mismatches.datesRefresh = true
@@ -76,7 +77,7 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 		g.recordSettings(ctx, recorder, cfg)
 	}
 	host.Of(g).Go(g.verifier.WatchNames) // Any earlier, it would warn of settings that are yet to be inherited.
-	if err := b.Serve(ctx, g.verifier, g.issuer.Issuer); err != nil {
+	if err := b.Serve(ctx, g.verifier, g.issuer.Get().Issuer); err != nil {
 		return nil, errors.Join(err, g.Close())
 	}
 

@@ -36,7 +36,7 @@ func (c Config) entry(issuer token.TrustedIssuer) issuertext.Entry {
 // recordSettings gives the recorder the guard's settings. With a database, it does so again at the first token, and
 // makes the guard file its logouts by the recorded settings.
 func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, cfg Config) {
-	entry := cfg.entry(g.issuer)
+	entry := cfg.entry(*g.issuer.Get())
 	recorder.RecordSettings(ctx, g.verifier, entry)
 
 	keeper, mayKeep := recorder.(settingsKeeper)
@@ -57,8 +57,8 @@ func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, c
 func (g *Guard) harmlessNames() []string {
 	common := g.first.commonName.Load()
 	switch {
-	case !issuertext.IsUnnamed(g.issuer), common == nil:
-		return g.recorded.HarmlessTo(g.issuer)
+	case !issuertext.IsUnnamed(*g.issuer.Get()), common == nil:
+		return g.recorded.HarmlessTo(*g.issuer.Get())
 	case *common == "":
 		return nil
 	}
@@ -98,7 +98,7 @@ func (g *Guard) isGuest() bool {
 		return false
 	default:
 	}
-	if !issuertext.IsUnnamed(g.issuer) {
+	if !issuertext.IsUnnamed(*g.issuer.Get()) {
 		return false
 	}
 

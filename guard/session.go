@@ -34,7 +34,7 @@ func (g *Guard) LogoutSession(ctx context.Context, sid string) error {
 		return &rescind.InvalidError{Field: "sid", Problem: "is a whole token; pass its sid, or call LogoutToken"}
 	}
 
-	session := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: g.issuer.Issuer, ID: sid}}
+	session := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: g.issuer.Get().Issuer, ID: sid}}
 	if caller, ok := token.FromContext(ctx); ok {
 		if err := g.logouts.Charge(caller.Token.Subject, session); err != nil {
 			return err
@@ -50,10 +50,10 @@ func (g *Guard) LogoutSession(ctx context.Context, sid string) error {
 
 	seen := g.status()
 	lacksSessions := seen.Seen && !seen.WithSession && g.mismatches.hasSeenUser.Load()
-	if lacksSessions && g.issuer.SessionClaim != "sid" {
+	if lacksSessions && g.issuer.Get().SessionClaim != "sid" {
 		return &rescind.InvalidError{Field: "sid", Problem: fmt.Sprintf("is revoked, but may match no token: the access "+
 			"tokens seen so far have no claim %s; if new tokens lack it too, add it, or set guard.Config.Issuer.SessionClaim",
-			cmp.Or(g.issuer.SessionClaim, "sid"))}
+			cmp.Or(g.issuer.Get().SessionClaim, "sid"))}
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func TestAttackCache(t *testing.T) {
 		_, err := v.Verify(raw)
 		wantError(t, err, nil)
 	}
-	if v.cache.get(raw) == nil {
+	if v.cache.Get().get(raw) == nil {
 		t.Fatal("not remembered")
 	}
 	_, err := v.Verify(raw[:len(raw)-4] + "AAAA") // the signature is part of the key
@@ -34,14 +34,14 @@ func TestAttackCache(t *testing.T) {
 	now = epoch.Add(time.Hour + DefaultLeeway)
 	_, err = v.Verify(raw)
 	wantError(t, err, ErrExpired)
-	if v.cache.get(raw) != nil {
+	if v.cache.Get().get(raw) != nil {
 		t.Error("an expired token is still remembered")
 	}
 	now = epoch
 
 	_, err = v.Verify(raw)
 	wantError(t, err, nil)
-	if v.cache.get(raw) == nil {
+	if v.cache.Get().get(raw) == nil {
 		t.Fatal("not remembered again")
 	}
 	if err := keys.Drop(key().ID(), epoch); err != nil { // the key that vouched
@@ -57,14 +57,14 @@ func TestAttackCache(t *testing.T) {
 	_, err = v.Verify(raw)
 	wantError(t, err, ErrRevoked)
 	for i := range 100 { // bounded
-		v.cache.put(strings.Repeat("x", i), &signedToken{}, -1)
+		v.cache.Get().put(strings.Repeat("x", i), &signedToken{}, -1)
 	}
-	if v.cache.get(raw) != nil && v.cache.shard(raw).bytes < size(raw, v.cache.get(raw)) {
+	if v.cache.Get().get(raw) != nil && v.cache.Get().shard(raw).bytes < size(raw, v.cache.Get().get(raw)) {
 		t.Error("the bytes are not counted")
 	}
 	total := 0
-	for i := range v.cache.shards {
-		total += len(v.cache.shards[i].seen)
+	for i := range v.cache.Get().shards {
+		total += len(v.cache.Get().shards[i].seen)
 	}
 	if total > 16 {
 		t.Errorf("holds %d tokens; want at most 16", total)

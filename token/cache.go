@@ -65,11 +65,11 @@ type CacheStats struct {
 // concurrent use.
 func (v *Verifier) CacheStats() (st CacheStats) {
 	st.Signatures, st.SignatureHits = v.signatures.stats()
-	if v.cache == nil {
+	if v.cache.Get() == nil {
 		return st
 	}
-	for i := range v.cache.shards {
-		s := &v.cache.shards[i]
+	for i := range v.cache.Get().shards {
+		s := &v.cache.Get().shards[i]
 		st.Hits += s.hits.Load()
 		st.Misses += s.misses.Load()
 		s.mu.RLock()

@@ -56,7 +56,7 @@ func TestFullCacheAdmitsAnHMACTokenAtItsSecondSight(t *testing.T) {
 		raw := signHS(hsHeader, payload(fmt.Sprintf(`"n":%d`, i)))
 		for sight, want := range []bool{false, true} {
 			must(v.Verify(raw))
-			if isCached := v.cache.get(raw) != nil; isCached != want {
+			if isCached := v.cache.Get().get(raw) != nil; isCached != want {
 				t.Fatalf("token %d is cached after sight %d: %t, want %t", i, sight+1, isCached, want)
 			}
 		}
@@ -107,7 +107,7 @@ func TestCacheFollowsLiveTokens(t *testing.T) {
 		t.Errorf("%d tokens are remembered, and %d are live", held, live)
 	}
 	for _, raw := range tokens[len(tokens)-live:] {
-		if v.cache.get(raw) == nil {
+		if v.cache.Get().get(raw) == nil {
 			t.Fatal("a live token was forgotten although there is room")
 		}
 	}

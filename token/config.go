@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"rescind/internal/secret"
 	"rescind/token/internal/names"
 	"rescind/token/jwe"
 	"rescind/token/jwks"
@@ -54,6 +55,8 @@ const (
 // none is set, Issuer must be a URL, and the verifier discovers the keys from the issuer's metadata (OpenID Connect
 // Discovery 1.0, RFC 8414).
 type TrustedIssuer struct {
+	secret.Unprinted[TrustedIssuer] `json:"-" yaml:"-"`
+
 	// Issuer is compared with the iss claim byte for byte. It must be unique among the trusted issuers. A guard with
 	// Config.Secret fills it in, and otherwise it is required.
 	Issuer string `json:"issuer" yaml:"issuer"`
@@ -276,6 +279,8 @@ type PublicKeySet interface {
 
 // VerifierConfig configures a Verifier. Checker is required. If Issuers is empty, every token is rejected.
 type VerifierConfig struct {
+	secret.Redacted[VerifierConfig]
+
 	Issuers []TrustedIssuer
 
 	// Checker decides whether a token is revoked. It is usually a *cluster.Node or a *follower.Node.

@@ -23,7 +23,7 @@ type decodedClaims struct {
 // ClaimsAs returns the claims of v as a C, a struct with json tags or a map. The caller may change the result.
 func ClaimsAs[C any](v *Verified) (C, error) {
 	var c C
-	a := v.signed
+	a := v.signed.Get()
 	if a == nil || !a.cached {
 		err := v.Decode(&c)
 		return c, err
@@ -40,7 +40,7 @@ func ClaimsAs[C any](v *Verified) (C, error) {
 	if err == nil && kept == nil && isCopyable(reflect.TypeFor[C]()) {
 		original := &c
 		bytes := unshare(reflect.ValueOf(&original).Elem()) + len(v.claims) // The JSON bounds the size of strings.
-		v.verifier.cache.keepDecoded(a, decodedClaims{original, bytes})
+		v.verifier.cache.Get().keepDecoded(a, decodedClaims{original, bytes})
 	}
 	return c, err
 }

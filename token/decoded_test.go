@@ -73,13 +73,13 @@ func checkOwnClaims[C any](t *testing.T, wantKept bool, change func(C)) {
 		})
 	}
 	callers.Wait()
-	if kept := v.cache.get(raw).decoded.Load() != nil; kept != wantKept {
+	if kept := v.cache.Get().get(raw).decoded.Load() != nil; kept != wantKept {
 		t.Errorf("%T: kept is %t", want, kept)
 	}
 	if other := must(ClaimsAs[embeddedRoles](must(v.Verify(raw)))); other.Roles[0] != "a" {
 		t.Errorf("after %T, another type gets %v", want, other)
 	}
-	if v.cache.drop(raw); v.CacheStats().Bytes != 0 {
+	if v.cache.Get().drop(raw); v.CacheStats().Bytes != 0 {
 		t.Errorf("%T: the empty cache counts %d bytes", want, v.CacheStats().Bytes)
 	}
 }

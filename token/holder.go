@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"rescind/internal/secret"
 	"rescind/token/internal/strict"
 )
 
@@ -31,6 +32,8 @@ const (
 
 // Holder is the evidence, apart from the token, that a request gives of its sender. The zero value has none.
 type Holder struct {
+	secret.Redacted[Holder]
+
 	// Scheme is the scheme of the Authorization header: Bearer or DPoP, in any letter case. It is "" if the token
 	// came from elsewhere.
 	Scheme string

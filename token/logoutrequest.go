@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rescind/internal/problem"
+	"rescind/internal/secret"
 )
 
 // errCrossSite matches ErrNoToken, but its status is 403, because the user is still logged in.
@@ -27,24 +28,22 @@ var misplaced = []error{errUnreadHeader, errUnreadCookie, errUnreadQuery, errBar
 
 // LogoutRequest holds what [Places.ReadLogout] has found in a request.
 type LogoutRequest struct {
+	secret.Redacted[LogoutRequest]
+
 	// Tokens are all tokens of the request. End each one that is valid. Remove those of LogoutPlan.Spared before you
 	// call ClearCookies, so that their cookies stay.
 	Tokens []string
 
-	found   []string // Tokens as they were read
-	request *http.Request
+	found   secret.Pointer[[]string] // Tokens as they were read
+	request secret.Pointer[http.Request]
 	cookies []string // the names of the cookies that were read, once for each value
 	skipped bool     // the request is cross-site, and has a token that is not in Tokens
 }
 
-// String hides the tokens from fmt.
-func (LogoutRequest) String() string { return "token.LogoutRequest" }
-
-// GoString hides the tokens from fmt's %#v.
-func (l LogoutRequest) GoString() string { return l.String() }
-
-// MarshalJSON hides the tokens from JSON, and so from the JSON handler of log/slog.
-func (LogoutRequest) MarshalJSON() ([]byte, error) { return []byte(`{"Tokens":null}`), nil }
+// MarshalJSON returns an error, because JSON reaches logs. To end the tokens later, queue the field Tokens.
+func (LogoutRequest) MarshalJSON() ([]byte, error) {
+	return nil, secret.NoJSON[LogoutRequest]("to end the tokens later, queue the field Tokens")
+}
 
 // ReadLogout is like Read, but for a logout route. It also accepts a cookie that is repeated with different tokens.
 // w is the response, of which only the CORS headers are read. The result may have Tokens despite an error.
@@ -58,7 +57,7 @@ func (p Places) ReadLogout(w http.ResponseWriter, r *http.Request) (LogoutReques
 
 // ReadLogoutFrom is like ReadLogout, but reads all places if the request's Origin is one of trusted.
 func (p Places) ReadLogoutFrom(w http.ResponseWriter, r *http.Request, trusted []string) (LogoutRequest, error) {
-	l := LogoutRequest{request: r}
+	l := LogoutRequest{request: secret.Hide(r)}
 	r = r.WithContext(context.WithValue(r.Context(), cookiesKey{}, &l.cookies))
 	origin := r.Header.Get("Origin")
 	allowed := origin != "" && w.Header().Get("Access-Control-Allow-Origin") == origin
@@ -72,12 +71,12 @@ func (p Places) ReadLogoutFrom(w http.ResponseWriter, r *http.Request, trusted [
 	}
 	found, _, err := p.read(r)
 	l.Tokens = found.All()
-	l.found = found.All()
+	l.found = secret.Hide(new(found.All()))
 	switch {
 	case foreign && errors.Is(err, ErrNoToken):
 		err = errCrossSite
 	case foreign:
-		all, _, unclear := p.read(l.request)
+		all, _, unclear := p.read(l.request.Get())
 		l.skipped = unclear != nil || len(all.All()) > len(l.Tokens)
 	case slices.Contains(misplaced, err):
 		err = notLoggedOut(err)
@@ -90,7 +89,7 @@ func (p Places) ReadLogoutFrom(w http.ResponseWriter, r *http.Request, trusted [
 // genuine and a place that is not read has another JWT.
 func (l LogoutRequest) Refusal(err error) error {
 	switch {
-	case Status(err) != http.StatusUnauthorized || l.request == nil:
+	case Status(err) != http.StatusUnauthorized || l.request.Get() == nil:
 	case l.skipped:
 		return errCrossSite
 	case !errors.Is(err, ErrRevoked) && !errors.Is(err, ErrPredated) && !errors.Is(err, ErrExpired):
@@ -107,12 +106,12 @@ func (l LogoutRequest) withoutTokens() *http.Request {
 	for _, raw := range l.Tokens {
 		pairs = append(pairs, raw, "")
 	}
-	for _, c := range l.request.Cookies() {
+	for _, c := range l.request.Get().Cookies() {
 		if slices.Contains(l.cookies, c.Name) {
 			pairs = append(pairs, c.Name+"="+c.Value, "")
 		}
 	}
-	remover, r := strings.NewReplacer(pairs...), l.request.Clone(l.request.Context())
+	remover, r := strings.NewReplacer(pairs...), l.request.Get().Clone(l.request.Get().Context())
 	r.URL.RawQuery = remover.Replace(r.URL.RawQuery)
 	for _, values := range r.Header {
 		for i, value := range values {
@@ -180,17 +179,17 @@ const clearingBytes = 3 << 10
 // clears each cookie at the path "/", for the host and for each domain above it. A repeated name is also cleared at the
 // paths that lead to the request's. Each deletion is repeated for a partitioned cookie.
 func (l LogoutRequest) ClearCookies(w http.ResponseWriter) {
-	clearCookies(w.Header(), l.request, slices.DeleteFunc(slices.Clone(l.cookies), l.isSpared), false)
+	clearCookies(w.Header(), l.request.Get(), slices.DeleteFunc(slices.Clone(l.cookies), l.isSpared), false)
 }
 
 // isSpared reports whether the named cookie holds only tokens that have been removed from l.Tokens, or chunks of them.
 func (l LogoutRequest) isSpared(name string) bool {
-	cookies := l.request.CookiesNamed(name)
+	cookies := l.request.Get().CookiesNamed(name)
 	for _, cookie := range cookies {
 		isSparedToken := func(raw string) bool {
 			return strings.Contains(raw, cookie.Value) && !slices.Contains(l.Tokens, raw)
 		}
-		if !slices.ContainsFunc(l.found, isSparedToken) {
+		if !slices.ContainsFunc(*l.found.Get(), isSparedToken) {
 			return false
 		}
 	}

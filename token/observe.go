@@ -91,8 +91,8 @@ func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error))
 	if err == nil && verified == nil {
 		result = ResultAnonymous
 	}
-	if result == ResultValid && verified.signed != nil {
-		verified.signed.noteAccepted()
+	if result == ResultValid && verified.signed.Get() != nil {
+		verified.signed.Get().noteAccepted()
 	}
 	v.results[result].Add(1)
 	if end != nil {

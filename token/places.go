@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"rescind/internal/secret"
 )
 
 // maxPresented bounds the different tokens of one request, each of which may cost a signature check.
@@ -22,6 +24,8 @@ type Places []Extractor
 
 // Presented holds the tokens of one request.
 type Presented struct {
+	secret.Redacted[Presented]
+
 	// Token is the token in the first place that has one. It identifies the caller.
 	Token string
 
@@ -112,7 +116,7 @@ func (v *Verified) WithOthers(others []string) *Verified {
 		return v
 	}
 	with := *v
-	with.others = new(owned(others))
+	with.others = secret.Hide(new(owned(others)))
 	return &with
 }
 

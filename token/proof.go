@@ -19,6 +19,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/secret"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
@@ -36,6 +37,8 @@ const (
 // TokenRequest holds the DPoP evidence from a request to a token endpoint (RFC 9449 section 5). The zero value has
 // none.
 type TokenRequest struct {
+	secret.Redacted[TokenRequest]
+
 	Proofs []string // the values of the header DPoP
 	URLs   []string // the endpoint's public URLs; the proof must be for a POST to one of them
 }

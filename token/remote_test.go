@@ -205,7 +205,7 @@ func TestUnchangedKeysKeepTheCache(t *testing.T) {
 		_, err := v.Verify(raw)
 		wantError(t, err, nil)
 		advance(3 * jwks.RefreshEvery)
-		if v.cache.get(raw) == nil {
+		if v.cache.Get().get(raw) == nil {
 			t.Error("forgotten although the keys are the same")
 		}
 		v.Close()

@@ -157,13 +157,13 @@ func TestBusyTokenReturnsToAFullCache(t *testing.T) {
 	}, ecIssuer("a", key))
 	busy := ecToken(t, key, payload(""))
 	must(v.Verify(busy))
-	for i := 0; v.cache.get(busy) != nil; i++ {
+	for i := 0; v.cache.Get().get(busy) != nil; i++ {
 		must(v.Verify(ecToken(t, key, payload(fmt.Sprintf(`"jti":"%d"`, i)))))
 	}
 	for range 2 {
 		must(v.Verify(busy))
 	}
-	if v.cache.get(busy) == nil {
+	if v.cache.Get().get(busy) == nil {
 		t.Error("a busy token is still parsed on every check")
 	}
 }

@@ -114,7 +114,8 @@ func newStatusSigner(c TrustedIssuer, v *VerifierConfig, t, old *trusted) (*trus
 			s.allowed[name] = a
 		}
 	}
-	if old != nil && old.StatusKeysURL == c.StatusKeysURL {
+	hadOtherSigner := old != nil && old.signer != nil && old.signer != old
+	if hadOtherSigner && old.signer.fetchesFrom(c.StatusKeysURL) {
 		s.remote = old.signer.remote
 	} else {
 		var err error

@@ -78,11 +78,11 @@ func (p premises) withStatusList(a *signedToken, now rescind.Millis) premises {
 func (v *Verifier) checkAgain(old *Verified) (*Verified, premises, error) {
 	// Each premise is read before the check that relies on it, so that a concurrent change shows at the next tick.
 	p := premises{maxLifetime: v.maxLifetime(), acceptStale: old.terms.acceptStale, maxStaleness: old.terms.maxStaleness}
-	verified, err := v.verify(old.signed.raw, old.terms.options())
+	verified, err := v.verify(old.signed.Get().raw, old.terms.options())
 	if err != nil {
 		return nil, p, err
 	}
-	a, now := verified.signed, rescind.MillisOf(verified.at)
+	a, now := verified.signed.Get(), rescind.MillisOf(verified.at)
 	p.issuer, p.keys, p.keyUntil = a.issuer, a.set, a.key.Until
 	p = p.withStatusList(a, now)
 	return verified, p, a.checkStatus(now, v.node.KnowsTime)
@@ -152,7 +152,7 @@ func (v *Verifier) fileStream(s *stream, p premises) {
 		set.groups = make(map[premises]*streamGroup)
 	}
 	if set.groups[p] == nil {
-		set.groups[p] = &streamGroup{premises: p, sample: s.token.signed, streams: make(map[*stream]struct{})}
+		set.groups[p] = &streamGroup{premises: p, sample: s.token.signed.Get(), streams: make(map[*stream]struct{})}
 	}
 	s.group = set.groups[p]
 	s.group.streams[s] = struct{}{}

@@ -82,6 +82,7 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, node *nodeapi.Abilities, old
 	t.Clock = cmp.Or(t.Clock, new(IssuerClock))
 	t.HS256Secret, t.HS256MoreSecrets, t.JWKS, t.DecryptionKeys = nil, nil, nil, nil // only the key sets keep these
 	t.OtherSecrets, t.RefreshSecrets, t.refreshKeys = nil, nil, len(c.RefreshSecrets)
+	t.JWKSURL, t.StatusKeysURL = "", "" // A URL's query may hold a key, so only the remote key sets keep these.
 	t.own = t.TrustedIssuer
 	if err := t.findKeys(c, v, old); err != nil {
 		return nil, err
@@ -112,6 +113,17 @@ func (t *trusted) readsClaimsLike(c TrustedIssuer) bool {
 	return sameNames && sameDates
 }
 
+// fetchesFrom reports whether t fetches its keys from url. An empty url stands for discovery.
+func (t *trusted) fetchesFrom(url string) bool {
+	switch {
+	case t.remote == nil:
+		return false
+	case t.remote.Discovered():
+		return url == ""
+	}
+	return t.remote.URL() == url
+}
+
 // findKeys sets t.keys, and also t.remote if the keys come from a URL.
 func (t *trusted) findKeys(c TrustedIssuer, v *VerifierConfig, old *trusted) error {
 	if c.Keys != nil {
@@ -127,7 +139,7 @@ func (t *trusted) findKeys(c TrustedIssuer, v *VerifierConfig, old *trusted) err
 	case set != nil, c.signsNothing():
 		t.keys = func() *jwks.Set { return set }
 		return nil
-	case old != nil && old.remote != nil && old.JWKSURL == c.JWKSURL:
+	case old != nil && old.fetchesFrom(c.JWKSURL):
 		t.remote = old.remote
 	case c.JWKSURL == "":
 		t.remote, err = jwks.Discover(t.Issuer, v.remote())

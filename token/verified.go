@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/internal/rotation"
+	"rescind/internal/secret"
 	"rescind/token/internal/strict"
 )
 
@@ -39,12 +40,11 @@ type Verified struct {
 	verifier *Verifier // nil unless a Verifier made this
 	issuer   *trusted  // likewise
 
-	// signed and terms let UntilRevoked repeat the check. signed is nil unless the check included revocations. It is a
-	// pointer, so that printing a Verified does not print the token.
-	signed *signedToken
+	// signed and terms let UntilRevoked repeat the check. signed is nil unless the check included revocations.
+	signed secret.Pointer[signedToken]
 	terms  checkTerms
 
-	others *[]string // others holds the tokens from WithOthers. It is a pointer for the same reason as signed.
+	others secret.Pointer[[]string] // the tokens from WithOthers
 
 	rotation *rotation.Token // nil if no refresh route accepts the token
 

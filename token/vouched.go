@@ -9,12 +9,15 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/secret"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
 
 // OwnClaims are what an application's own parser has verified. guard.Claims describes the fields.
 type OwnClaims struct {
+	secret.Redacted[OwnClaims]
+
 	Raw                 string
 	ID, User, Session   string
 	IssuedAt, ExpiresAt time.Time
@@ -54,10 +57,9 @@ func (c OwnClaims) validate() error {
 
 // Vouched is a token whose signature the caller has verified. Its methods report an error in the claims.
 type Vouched struct {
-	token        *signedToken
-	signingInput string
-	ownSession   string // the session that the token itself names
-	err          error
+	token      *signedToken
+	ownSession string // the session that the token itself names
+	err        error
 
 	// written is the token in the caller's spelling. It is nil if that spelling has the same name as the result of
 	// usualSpelling. Readers of the feed and older records have only the written name, so checks and logouts use both.
@@ -75,29 +77,30 @@ func (v *Verifier) Vouch(issuer string, c OwnClaims) Vouched {
 }
 
 func (v *Verifier) vouchSpellings(issuer string, c OwnClaims) Vouched {
-	written := v.vouch(issuer, c)
+	written, signingInput := v.vouch(issuer, c)
 	if written.err != nil {
 		return written
 	}
 	c.Raw = usualSpelling(c.Raw)
-	if splitVouched(c.Raw).signingInput == written.signingInput {
+	if splitVouched(c.Raw).signingInput == signingInput {
 		return written
 	}
 
-	usual := v.vouch(issuer, c)
+	usual, _ := v.vouch(issuer, c)
 	if usual.err == nil && usual.token.ContentID() != written.token.ContentID() {
 		usual.written = new(written)
 	}
 	return usual
 }
 
-func (v *Verifier) vouch(issuer string, c OwnClaims) Vouched {
+// vouch vouches for one spelling. The signing input may be the whole token, so a Vouched does not keep it.
+func (v *Verifier) vouch(issuer string, c OwnClaims) (_ Vouched, signingInput string) {
 	if err := c.validate(); err != nil {
-		return Vouched{err: err}
+		return Vouched{err: err}, ""
 	}
 	t := v.trust.Load().names.exact[issuer]
 	if t == nil {
-		return Vouched{err: ErrUnknownIssuer}
+		return Vouched{err: ErrUnknownIssuer}, ""
 	}
 
 	// A part that this package cannot read contributes no names.
@@ -108,7 +111,7 @@ func (v *Verifier) vouch(issuer string, c OwnClaims) Vouched {
 	cl.exp = rescind.MillisOf(c.ExpiresAt)
 	cl.nbf = 0
 	if err := t.canonicalize(&cl, h.typ, parts.payload); err != nil {
-		return Vouched{err: err}
+		return Vouched{err: err}, ""
 	}
 
 	key := new(jwks.Key)
@@ -122,9 +125,9 @@ func (v *Verifier) vouch(issuer string, c OwnClaims) Vouched {
 		a.rotation = a.ownRotation(parts)
 	}
 
-	vouched := Vouched{token: a, signingInput: parts.signingInput, ownSession: a.Token.Session, err: err}
+	vouched := Vouched{token: a, ownSession: a.Token.Session, err: err}
 	a.addNames(c)
-	return vouched
+	return vouched, parts.signingInput
 }
 
 // splitVouched returns the parts of a JWT without its signature, however they are padded. A token of another format has
@@ -182,7 +185,7 @@ func (v Vouched) verify(r verifyOptions) (*Verified, error) {
 	r.anyHolder = true
 	verified, err := v.token.verifier.accept(new(Verified), v.token, r)
 	if err == nil {
-		verified.signed = nil // UntilRevoked cannot repeat this check.
+		verified.signed = secret.Pointer[signedToken]{} // UntilRevoked cannot repeat this check.
 	}
 	return verified, err
 }

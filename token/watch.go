@@ -77,12 +77,12 @@ func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Contex
 
 // watchOthers opens a stream for each live token from WithOthers. It calls end when VerifyOthers would refuse one.
 func (v *Verified) watchOthers(w Watcher, end context.CancelCauseFunc) (streams []*stream) {
-	if v.others == nil || v.verifier == nil {
+	if v.others.Get() == nil || v.verifier == nil {
 		return nil
 	}
 	terms := v.terms
 	terms.asOther = true
-	for _, raw := range *v.others {
+	for _, raw := range *v.others.Get() {
 		s := &stream{watcher: w, end: func(cause error) {
 			if !isHarmless(raw, cause) {
 				end(cause)
@@ -122,7 +122,7 @@ func (s *stream) open(v *Verified) {
 	}
 	s.watchNames()
 	s.expiry = time.AfterFunc(v.timeLeft(), func() { s.end(expiredBy(s.watcher)) })
-	if v.signed != nil {
+	if v.signed.Get() != nil {
 		v.verifier.fileStream(s, premises{})
 	}
 }

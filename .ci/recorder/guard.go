@@ -36,7 +36,14 @@ type guardTokens struct {
 	Retired           [][2]string
 	Ended             struct{ Access, Refresh []string }
 	Alive             []string
-	OwnEnded, OwnUsed []guard.Claims
+	OwnEnded, OwnUsed []savedClaims
+}
+
+// savedClaims has the fields of guard.Claims, which has no JSON form.
+type savedClaims struct {
+	Raw                 string
+	ID, User, Session   string
+	IssuedAt, ExpiresAt time.Time
 }
 
 var (
@@ -91,14 +98,14 @@ func (t *guardTokens) logOutSharedIDs(g *guard.Guard) {
 
 // applyToOwnClaims applies a method of the guard to the result of ownClaims, and returns the tokens that it has
 // accepted. The later releases refuse a token that is JSON.
-func applyToOwnClaims(method func(context.Context, guard.Claims) error, purpose string) (accepted []guard.Claims) {
+func applyToOwnClaims(method func(context.Context, guard.Claims) error, purpose string) (accepted []savedClaims) {
 	for _, claims := range ownClaims(purpose) {
 		err := method(ctx, claims)
 		if err != nil && json.Valid([]byte(claims.Raw)) {
 			continue
 		}
 		check(err)
-		accepted = append(accepted, claims)
+		accepted = append(accepted, savedClaims{Raw: claims.Raw, IssuedAt: claims.IssuedAt, ExpiresAt: claims.ExpiresAt})
 	}
 	return accepted
 }

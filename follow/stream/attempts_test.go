@@ -33,7 +33,7 @@ func (l *deadFirst) Accept() (net.Conn, error) {
 }
 
 func dialerOf(t *testing.T, addresses ...string) *Dialer {
-	d, err := NewDialer(addresses, DeriveKeys(secret, "c"))
+	d, err := NewDialer(addresses, DeriveKeys(clusterKey, "c"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,9 @@ func TestDialsOfOneAddressOverlap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := listenInMemory(t)
-		server, err := Serve(&deadFirst{Listener: l, t: t}, *newSite(t, nil).server.cfg)
+		cfg := *newSite(t, nil).server.cfg
+		cfg.Keys = DeriveKeys(clusterKey, "c")
+		server, err := Serve(&deadFirst{Listener: l, t: t}, cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,7 +110,7 @@ func TestCheckAddress(t *testing.T) {
 			t.Errorf("%s gives the error %v", bad, err)
 		}
 	}
-	key := DeriveKeys(secret, "c").FollowerText()
+	key := DeriveKeys(clusterKey, "c").FollowerText()
 	if err := CheckAddress("x:" + key); err == nil || strings.Contains(err.Error(), key) {
 		t.Error("the error for a key is missing, or repeats the key")
 	}

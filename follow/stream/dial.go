@@ -17,6 +17,7 @@ import (
 
 	"rescind/follow"
 	"rescind/internal/network/netpolicy"
+	"rescind/internal/secret"
 	"rescind/internal/userfile"
 )
 
@@ -46,7 +47,7 @@ func CheckAddress(address string) error {
 // concurrent use.
 type Dialer struct {
 	addresses []string // as configured, before DNS resolution
-	settings  *tls.Config
+	settings  secret.Pointer[tls.Config]
 	all       []string // the resolved addresses of the current round
 	round     []string // the suffix of d.all that this round has not tried yet
 	last      string   // the address of the most recently finished attempt
@@ -65,7 +66,7 @@ func NewDialer(addresses []string, k Keys) (*Dialer, error) {
 		return nil, errors.New("no parent is configured; use host:port or dns+name:port")
 	}
 	settings, err := k.asChild()
-	d := &Dialer{addresses: addresses, settings: settings}
+	d := &Dialer{addresses: addresses, settings: secret.Hide(settings)}
 	d.turn.Store(uint64(rand.Uint32()))
 	return d, err
 }
@@ -96,7 +97,7 @@ func (d *Dialer) connect(ctx context.Context, address string) (*Conn, error) {
 	if err != nil {
 		return nil, err // err already names the operation and the address
 	}
-	conn := tls.Client(tcp, d.settings)
+	conn := tls.Client(tcp, d.settings.Get())
 	if err := conn.HandshakeContext(ctx); err != nil {
 		tcp.Close()
 		return nil, handshakeError(address, foreign(err))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rescind/internal/keys"
+	"rescind/internal/secret"
 )
 
 // These prefixes start the text form of a key, so that people and secret scanners can recognise it.
@@ -24,8 +25,15 @@ const (
 // Keys are the credentials with which a node takes part in a cluster's feed. They are derived from the cluster's
 // secret, and do not reveal it.
 type Keys struct {
-	Digests [32]byte `json:"-"` // the key for the digests of revocations
+	secret.Redacted[Keys]
 
+	Digests [32]byte // the key for the digests of revocations
+
+	hidden secret.Pointer[privateKeys] // nil in the zero Keys
+}
+
+// privateKeys are the keys that no caller needs to read.
+type privateKeys struct {
 	child  [ed25519.SeedSize]byte
 	parent ed25519.PublicKey // the public key that all parents of the cluster share
 	own    []byte            // the seed of the parents' private key; nil if this node cannot be a parent
@@ -37,44 +45,53 @@ type Keys struct {
 	isOutgoing bool
 }
 
-// String hides the keys from fmt.
-func (Keys) String() string { return "stream.Keys" }
+// private returns the private keys. Copies of k share them, so only a constructor may change them.
+func (k Keys) private() *privateKeys {
+	if k.hidden.Get() == nil {
+		return new(privateKeys)
+	}
+	return k.hidden.Get()
+}
 
-// GoString hides the keys from fmt's %#v.
-func (k Keys) GoString() string { return k.String() }
+// MarshalJSON returns an error, because JSON reaches logs.
+func (Keys) MarshalJSON() ([]byte, error) {
+	return nil, secret.NoJSON[Keys]("store the result of FollowerText or RelayText, and read it with ParseKeys")
+}
 
 // DeriveKeys returns the keys of a cluster, for followers, relays and members. key is
 // cluster.Config.Key.
 func DeriveKeys(key []byte, cluster string) Keys {
 	var all []Keys
 	ring := keys.RingOf(key)
-	for _, secret := range ring.Accepted() {
-		own := keys.Derive(secret, "feed parent of "+cluster)
-		all = append(all, Keys{
-			Digests: keys.OfDigests(key, cluster),
-			child:   keys.Derive(secret, "feed child of "+cluster),
-			parent:  ed25519.NewKeyFromSeed(own[:]).Public().(ed25519.PublicKey),
-			own:     own[:],
-		})
+	for _, accepted := range ring.Accepted() {
+		own := keys.Derive(accepted, "feed parent of "+cluster)
+		private := &privateKeys{
+			child:  keys.Derive(accepted, "feed child of "+cluster),
+			parent: ed25519.NewKeyFromSeed(own[:]).Public().(ed25519.PublicKey),
+			own:    own[:],
+		}
+		all = append(all, Keys{Digests: keys.OfDigests(key, cluster), hidden: secret.Hide(private)})
 	}
-	all[0].also = all[1:]
-	all[0].isOutgoing = ring.Due() == "retire"
+	all[0].private().also = all[1:]
+	all[0].private().isOutgoing = ring.Due() == "retire"
 	return all[0]
 }
 
 // FollowerText encodes the keys that a plain follower needs, in the form that [ParseKeys] accepts.
 func (k Keys) FollowerText() string {
+	p := k.private()
 	return followerPrefix +
-		base64.StdEncoding.EncodeToString(bytes.Join([][]byte{k.Digests[:], k.child[:], k.parent}, nil))
+		base64.StdEncoding.EncodeToString(bytes.Join([][]byte{k.Digests[:], p.child[:], p.parent}, nil))
 }
 
 // RelayText is like FollowerText, but includes the key for accepting followers. It returns "" if k lacks that key.
 func (k Keys) RelayText() string {
-	if k.own == nil {
+	p := k.private()
+	if p.own == nil {
 		return ""
 	}
-	text := relayPrefix + base64.StdEncoding.EncodeToString(bytes.Join([][]byte{k.Digests[:], k.child[:], k.own}, nil))
-	for _, other := range k.also {
+	text := relayPrefix + base64.StdEncoding.EncodeToString(bytes.Join([][]byte{k.Digests[:], p.child[:], p.own}, nil))
+	for _, other := range k.private().also {
 		text += "\n" + other.RelayText()
 	}
 	return text
@@ -83,15 +100,15 @@ func (k Keys) RelayText() string {
 // ReaderTokens returns the tokens that authorise reading the feed over HTTP. There is one token, or two during a
 // rotation of the cluster key. The tokens do not reveal the keys.
 func (k Keys) ReaderTokens() (tokens []string) {
-	for _, k := range append([]Keys{k}, k.also...) {
-		token := keys.Derive(k.child[:], "feed reader")
+	for _, k := range append([]Keys{k}, k.private().also...) {
+		token := keys.Derive(k.private().child[:], "feed reader")
 		tokens = append(tokens, base64.RawURLEncoding.EncodeToString(token[:]))
 	}
 	return tokens
 }
 
 // CanListen reports whether a node with these keys can be a parent.
-func (k Keys) CanListen() bool { return k.own != nil }
+func (k Keys) CanListen() bool { return k.private().own != nil }
 
 // protocol is the ALPN name of the feed, which keeps it from being mistaken for HTTPS.
 const protocol = "rescind-feed"
@@ -139,17 +156,17 @@ func (k Keys) settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error)
 
 // serverName tells a parent that has two keys which one the child expects.
 func (k Keys) serverName() string {
-	sum := sha256.Sum256(k.parent)
+	sum := sha256.Sum256(k.private().parent)
 	return fmt.Sprintf("%x.rescind.invalid", sum[:8])
 }
 
 // willRetire reports whether the next step of a rotation shuts out the child that has sent serverName.
 func (k Keys) willRetire(serverName string) bool {
-	return k.isOutgoing && serverName == k.also[0].serverName()
+	return k.private().isOutgoing && serverName == k.private().also[0].serverName()
 }
 
 func (k Keys) asChild() (*tls.Config, error) {
-	own, err := k.settings(k.child[:], k.parent)
+	own, err := k.settings(k.private().child[:], k.private().parent)
 	if err != nil {
 		return nil, err
 	}
@@ -158,16 +175,16 @@ func (k Keys) asChild() (*tls.Config, error) {
 }
 
 func (k Keys) asParent() (*tls.Config, error) {
-	if k.own == nil {
+	if k.private().own == nil {
 		return nil, errors.New("a follower key does not allow this node to accept followers; 'rescind keys follower " +
 			"--relay' prints a relay key")
 	}
-	own, err := k.settings(k.own, ed25519.NewKeyFromSeed(k.child[:]).Public().(ed25519.PublicKey))
+	own, err := k.settings(k.private().own, ed25519.NewKeyFromSeed(k.private().child[:]).Public().(ed25519.PublicKey))
 	if err != nil {
 		return nil, err
 	}
 	others := map[string]*tls.Config{}
-	for _, other := range k.also {
+	for _, other := range k.private().also {
 		if others[other.serverName()], err = other.asParent(); err != nil {
 			return nil, err
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"rescind/internal/keys"
+	"rescind/internal/secret"
 	"rescind/internal/userfile"
 )
 
@@ -25,7 +26,7 @@ func ParseKeys(text string) (Keys, error) {
 	}
 	k, err := parseKey(first)
 	other, otherErr := parseKey(relayPrefix + second)
-	k.also = []Keys{other}
+	k.private().also = []Keys{other}
 	return k, cmp.Or(err, otherErr)
 }
 
@@ -71,12 +72,12 @@ func parseKey(text string) (Keys, error) {
 		return Keys{}, errors.New("this follower's key is damaged or cut off; 'rescind keys follower' prints it again")
 	}
 
-	k := Keys{Digests: [32]byte(b), child: [32]byte(b[32:]), parent: b[64:]}
+	private := &privateKeys{child: [32]byte(b[32:]), parent: b[64:]}
 	if strings.HasPrefix(text, relayPrefix) {
-		k.own = b[64:]
-		k.parent = ed25519.NewKeyFromSeed(k.own).Public().(ed25519.PublicKey)
+		private.own = b[64:]
+		private.parent = ed25519.NewKeyFromSeed(private.own).Public().(ed25519.PublicKey)
 	}
-	return k, nil
+	return Keys{Digests: [32]byte(b), hidden: secret.Hide(private)}, nil
 }
 
 // notAKey returns the error for text that does not begin with a key's prefix.

@@ -11,7 +11,7 @@ import (
 func inBase64(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 
 func TestKeysAreReadAsPeopleCopyThem(t *testing.T) {
-	added, _ := keys.RingOf(secret).Step()
+	added, _ := keys.RingOf(clusterKey).Step()
 	all := DeriveKeys(added.Text(), "c")
 	for _, key := range []string{all.FollowerText(), all.RelayText()} {
 		inSecret := inBase64(key + "\n")
@@ -38,7 +38,7 @@ func TestKeysAreReadAsPeopleCopyThem(t *testing.T) {
 }
 
 func TestBadKeysNameTheirCause(t *testing.T) {
-	key := DeriveKeys(secret, "c").FollowerText()
+	key := DeriveKeys(clusterKey, "c").FollowerText()
 	for text, want := range map[string]string{
 		" \r\n":                            "empty",
 		key[:100]:                          "cut off",
@@ -59,7 +59,7 @@ func TestBadKeysNameTheirCause(t *testing.T) {
 }
 
 func FuzzParseKeys(f *testing.F) {
-	all := DeriveKeys(secret, "c")
+	all := DeriveKeys(clusterKey, "c")
 	f.Add("KEY=" + all.FollowerText())
 	f.Add(inBase64(all.RelayText()))
 	f.Fuzz(func(t *testing.T, text string) {

@@ -21,6 +21,7 @@ import (
 	"rescind/follow"
 	"rescind/internal/network/admission"
 	"rescind/internal/rules"
+	"rescind/internal/secret"
 	"rescind/internal/telemetry"
 )
 
@@ -72,6 +73,8 @@ func (l Limits) Resolved() (Limits, error) {
 
 // ServerConfig configures a Server. All fields except Limits and Logger are required.
 type ServerConfig struct {
+	secret.Redacted[ServerConfig]
+
 	Feed    *follow.Feed
 	Keys    Keys
 	Steady  func() time.Duration  // a monotonic clock
@@ -87,7 +90,8 @@ type ServerConfig struct {
 type Server struct {
 	cfg      *ServerConfig // This is a pointer, so that fmt does not print the keys.
 	listener net.Listener
-	settings *tls.Config
+	keys     secret.Pointer[Keys] // from cfg.Keys, which is cleared
+	settings secret.Pointer[tls.Config]
 	lobby    *lobby
 	writes   *rate.Limiter
 	log      *slog.Logger
@@ -119,10 +123,13 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
 	}
+	keys := cfg.Keys
+	cfg.Keys = Keys{}
 	s := &Server{
-		cfg: &cfg, listener: l, settings: settings, log: cfg.Logger, entered: make(chan struct{}, 1),
+		cfg: &cfg, listener: l, settings: secret.Hide(settings), log: cfg.Logger, entered: make(chan struct{}, 1),
 		logLimit: telemetry.LogLimiter{Period: refusalWait},
 		lobby:    newLobby(cfg.Logger),
+		keys:     secret.Hide(&keys),
 		writes:   limiter(cfg.WritesPerSecond),
 	}
 	s.over, s.end = context.WithCancel(context.Background())
@@ -193,7 +200,7 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 	end := context.AfterFunc(ctx, func() { tcp.Close() })
 	socket := &backlogConn{Conn: tcp}
 	unauthenticated := &unauthenticatedConn{Conn: socket}
-	conn := tls.Server(unauthenticated, s.settings)
+	conn := tls.Server(unauthenticated, s.settings.Get())
 	if err := conn.HandshakeContext(ctx); err != nil {
 		if err = foreign(err); errors.Is(err, ErrForeign) {
 			s.foreign.Add(1)
@@ -215,7 +222,7 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 		s.say("a follower did not complete the handshake", errors.Join(err, ctx.Err()))
 		return nil, nil
 	}
-	if s.cfg.Keys.willRetire(conn.ConnectionState().ServerName) {
+	if s.keys.Get().willRetire(conn.ConnectionState().ServerName) {
 		s.warnOfOldKey(hello.Name)
 	}
 	child := newSession(s, c, socket, hello)

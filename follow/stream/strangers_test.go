@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rescind/internal/secret"
 )
 
 // farListener makes its connections look as if they came from 10.0.0.host.
@@ -93,7 +95,7 @@ func TestAttackEndlessHandshake(t *testing.T) {
 		}
 		go func() {
 			defer there.Close()
-			(&Server{ctx: t.Context(), settings: keys}).greet(there)
+			(&Server{ctx: t.Context(), settings: secret.Hide(keys)}).greet(there)
 		}()
 		record := append([]byte{22, 3, 1, 4, 0}, make([]byte, 1<<10)...) // of the handshake
 		copy(record[5:], []byte{1, 0, 255, 255})                         // a ClientHello of 64 KiB

@@ -14,10 +14,13 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rescind/internal/fleet"
+	"rescind/internal/secret"
 )
 
 // MemberlistConfig configures a [Memberlist] transport.
 type MemberlistConfig struct {
+	secret.Redacted[MemberlistConfig]
+
 	// Cluster is the cluster's name, of 1 to 64 bytes. Memberlist labels its packets and streams with this name, and
 	// rejects traffic that has another label.
 	Cluster string
@@ -100,9 +103,9 @@ type Memberlist struct {
 	bound     netip.AddrPort
 	transport *transport
 	present   atomic.Pointer[presence]
-	listLog   *log.Logger         // the logger passed to memberlist
-	setKeys   sync.Mutex          // serializes SetKeys
-	keys      *memberlist.Keyring // nil if traffic is not encrypted
+	listLog   *log.Logger                        // the logger passed to memberlist
+	setKeys   sync.Mutex                         // serializes SetKeys
+	keys      secret.Pointer[memberlist.Keyring] // nil if traffic is not encrypted
 
 	roster    *roster
 	epidemic  *epidemic

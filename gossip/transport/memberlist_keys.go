@@ -33,7 +33,7 @@ func pathKeys(keys [][]byte) [][32]byte {
 // SetKeys replaces the keys of a running transport. See [Ring] for how to rotate keys. SetKeys fails if the
 // transport was started without a key.
 func (m *Memberlist) SetKeys(keys [][]byte) error {
-	if m.keys == nil {
+	if m.keys.Get() == nil {
 		return errors.New("gossip: it was started without a key")
 	}
 	if err := checkKeys(keys); err != nil || len(keys) == 0 {
@@ -45,18 +45,18 @@ func (m *Memberlist) SetKeys(keys [][]byte) error {
 		return fmt.Errorf("gossip: keys of path checks: %w", err)
 	}
 	for _, key := range keys {
-		if err := m.keys.AddKey(key); err != nil {
+		if err := m.keys.Get().AddKey(key); err != nil {
 			return fmt.Errorf("gossip: install a key: %w", err)
 		}
 	}
-	if err := m.keys.UseKey(keys[0]); err != nil {
+	if err := m.keys.Get().UseKey(keys[0]); err != nil {
 		return fmt.Errorf("gossip: use a key: %w", err)
 	}
 	// Remove the old keys from last to first, so that as few keys as possible change position. Memberlist removes a key
 	// by shifting the later keys within a slice, and a concurrent decryption that reads the slice could skip a key.
-	for _, old := range slices.Backward(slices.Clone(m.keys.GetKeys())) {
+	for _, old := range slices.Backward(slices.Clone(m.keys.Get().GetKeys())) {
 		if !slices.ContainsFunc(keys, func(key []byte) bool { return bytes.Equal(key, old) }) {
-			if err := m.keys.RemoveKey(old); err != nil {
+			if err := m.keys.Get().RemoveKey(old); err != nil {
 				return fmt.Errorf("gossip: remove a key: %w", err)
 			}
 		}

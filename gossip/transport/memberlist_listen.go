@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"rescind/internal/secret"
 )
 
 // uniqueName returns a name for this process in memberlist's member table. An entry in that table outlives a crash
@@ -34,9 +36,11 @@ func (m *Memberlist) listen(ctx context.Context) error {
 		return fmt.Errorf("without a key only loopback addresses are allowed, and gossip.bind %s is not one "+
 			"(in Go: cluster.Config.Gossip.Bind)", bind)
 	}
-	if m.keys, err = keyring(m.cfg.Keys); err != nil {
+	keys, err := keyring(m.cfg.Keys)
+	if err != nil {
 		return fmt.Errorf("prepare the keys: %w", err)
 	}
+	m.keys = secret.Hide(keys)
 	ring, err := NewRing(m.cfg.Cluster, pathKeys(m.cfg.Keys))
 	if err != nil {
 		return fmt.Errorf("prepare the keys of path checks: %w", err)
@@ -96,7 +100,7 @@ func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
 	cfg.Name, cfg.Logger = p.name, m.listLog
 	cfg.DelegateProtocolMax = gossipVersion
 	cfg.Label = m.cfg.Cluster
-	cfg.Keyring = m.keys
+	cfg.Keyring = m.keys.Get()
 	cfg.Transport = shared{m.transport}
 	cfg.BindAddr, cfg.BindPort = m.bound.Addr().String(), int(m.bound.Port())
 	cfg.AdvertiseAddr, cfg.AdvertisePort = p.advertise.Addr().String(), int(p.advertise.Port())

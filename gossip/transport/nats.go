@@ -14,11 +14,14 @@ import (
 
 	"rescind/internal/network/natsconn"
 	"rescind/internal/retry"
+	"rescind/internal/secret"
 	"rescind/internal/telemetry"
 )
 
 // NATSConfig configures a [NATS] transport.
 type NATSConfig struct {
+	secret.Redacted[NATSConfig]
+
 	// Cluster is the cluster's name, of 1 to 64 bytes. It is part of every subject.
 	Cluster string
 
@@ -72,7 +75,7 @@ func (c *NATSConfig) validate() error {
 type NATS struct {
 	cfg    NATSConfig
 	log    *slog.Logger
-	dialer *natsconn.Dialer
+	dialer secret.Pointer[natsconn.Dialer]
 	conn   connection
 	all    string // the subject for broadcasts
 	queue  chan publication
@@ -129,11 +132,11 @@ func NewNATS(cfg NATSConfig) (*NATS, error) {
 	if err := dialer.Check(); err != nil {
 		return nil, fmt.Errorf("nats: %s", natsconn.Redact(err.Error()))
 	}
-	cfg.URL = "" // Only the dialer keeps the URL, so that fmt does not print its password.
+	cfg.URL, cfg.Login = "", natsconn.Login{} // Only the dialer keeps these, which may have a password or a key.
 
 	ctx, stop := context.WithCancel(context.Background())
 	n := &NATS{
-		cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), all: cfg.broadcastSubject(), dialer: dialer,
+		cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), all: cfg.broadcastSubject(), dialer: secret.Hide(dialer),
 		probes: probes{wake: make(chan struct{}, 1)},
 		queue:  make(chan publication, maxPublications), stop: stop,
 		logLimiter: telemetry.LogLimiter{Period: 5 * time.Second},

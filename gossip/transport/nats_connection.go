@@ -115,7 +115,7 @@ func (n *NATS) connect(ctx context.Context) error {
 	}
 
 	n.ended.Add(1)
-	conn, err := n.dialer.Connect(ctx, onConnect, n.options()...)
+	conn, err := n.dialer.Get().Connect(ctx, onConnect, n.options()...)
 	if err != nil {
 		n.ended.Done()
 		return err
@@ -254,7 +254,7 @@ func kindOf(err error) string {
 
 // explain rewords err for operators, and records it if it is an authentication failure.
 func (n *NATS) explain(err error) error {
-	err = n.dialer.Explain(err)
+	err = n.dialer.Get().Explain(err)
 	if refused, ok := errors.AsType[*natsconn.RefusedError](err); ok {
 		text := natsconn.Redact(refused.Error())
 		n.link.loginsRefused.Add(1)

@@ -145,14 +145,14 @@ func (n *NATS) probe(ctx context.Context) error {
 		}
 	}
 	subjects := n.subjects()
-	if n.dialer.HasNewFiles() { // A second connection would have other permissions than the main one.
+	if n.dialer.Get().HasNewFiles() { // A second connection would have other permissions than the main one.
 		return n.probeByRefusals(number, subjects)
 	}
 
 	name := nats.Name("rescind " + n.cfg.Name + " (proves its subjects)")
-	conn, hangUp, err := n.dialer.ConnectOnce(ctx, name, nats.ErrorHandler(n.problem))
+	conn, hangUp, err := n.dialer.Get().ConnectOnce(ctx, name, nats.ErrorHandler(n.problem))
 	if err != nil {
-		n.log.Debug("nats: no second connection for the self-test", "error", describeError(n.dialer.Explain(err)))
+		n.log.Debug("nats: no second connection for the self-test", "error", describeError(n.dialer.Get().Explain(err)))
 		return n.probeByRefusals(number, subjects)
 	}
 	defer hangUp()

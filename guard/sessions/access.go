@@ -67,7 +67,7 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	// new one, and only its row shows that. If the rows cannot be read, the record is stored and the error is returned.
 	rows, unread := m.store.OfUser(sessionstore.AsLogout(ctx), user)
 	forcedRefresh := hooks.Of(m.guard.Verifier()).Sessions.ForcedRefresh
-	forced := forcedRefresh(m.host.Issuer.Issuer, user)
+	forced := forcedRefresh(m.host.Issuer.Get().Issuer, user)
 	until := rescind.MillisOf(forced.IssuedBefore.Add(m.config.AccessLifetime))
 	for _, row := range rows {
 		until = max(until, row.AccessUntil)

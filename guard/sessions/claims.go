@@ -97,7 +97,7 @@ func (m *Manager) presentClaims(ctx context.Context, row sessionstore.Row) (clai
 
 // ownClaims returns the claims that the session sets itself.
 func (m *Manager) ownClaims(row sessionstore.Row, access accessToken) jwt.MapClaims {
-	issuer := &m.host.Issuer
+	issuer := m.host.Issuer.Get()
 	claims := jwt.MapClaims{
 		"iss":       issuer.Issuer,
 		"jti":       rand.Text(),
@@ -158,7 +158,7 @@ func (m *Manager) clientsOf(row sessionstore.Row) []string {
 	}
 
 	var clients []string
-	for _, setting := range []string{m.host.Issuer.ClientClaim, "client_id or azp"} {
+	for _, setting := range []string{m.host.Issuer.Get().ClientClaim, "client_id or azp"} {
 		for name := range preset.Alternatives(setting) {
 			if value := claims[name]; name != "" && value != nil {
 				clients = append(clients, fmt.Sprint(value))
@@ -176,16 +176,20 @@ func (m *Manager) overrides(user, name string, value any) bool {
 		return false
 	}
 	own := slices.Clone(standardClaims)
-	issuer := &m.host.Issuer
+	issuer := m.host.Issuer.Get()
 	for _, setting := range []string{issuer.SubjectClaim, issuer.SessionClaim, issuer.IssuedAtClaim} {
 		own = slices.AppendSeq(own, preset.Alternatives(setting))
 	}
 	return slices.ContainsFunc(own, func(claim string) bool { return claim != "" && strings.EqualFold(claim, name) })
 }
 
-func (m *Manager) userClaim() string { return firstName(cmp.Or(m.host.Issuer.SubjectClaim, "sub")) }
+func (m *Manager) userClaim() string {
+	return firstName(cmp.Or(m.host.Issuer.Get().SubjectClaim, "sub"))
+}
 
-func (m *Manager) sessionClaim() string { return firstName(cmp.Or(m.host.Issuer.SessionClaim, "sid")) }
+func (m *Manager) sessionClaim() string {
+	return firstName(cmp.Or(m.host.Issuer.Get().SessionClaim, "sid"))
+}
 
 // firstName returns the claim that a setting prefers, if it names several, as "id or userId" does.
 func firstName(setting string) string {

@@ -87,7 +87,7 @@ func (m *Manager) checkSeparate(ctx context.Context, issuer string) error {
 	if err != nil || slices.ContainsFunc(settings.IssuerAliases, m.isOwnIssuer) {
 		return errForeign
 	}
-	if !m.host.Issuer.AllowAnyIss { // A guard with an issuer's name never acts on another application's users.
+	if !m.host.Issuer.Get().AllowAnyIss { // A guard with an issuer's name never acts on another application's users.
 		return nil
 	}
 

@@ -85,7 +85,7 @@ func (m *Manager) Login(ctx context.Context, user string, o Options) (Tokens, er
 	}
 	row := sessionstore.Row{
 		ID:        first.sessionID(),
-		Issuer:    m.host.Issuer.Issuer,
+		Issuer:    m.host.Issuer.Get().Issuer,
 		User:      user,
 		Device:    asText(o.Device, maxDeviceBytes),
 		IP:        asText(o.IP, maxIPBytes),

@@ -18,6 +18,7 @@ import (
 	"rescind/internal/hooks"
 	"rescind/internal/keys"
 	"rescind/internal/logout"
+	"rescind/internal/secret"
 	"rescind/internal/sessionstore"
 	"rescind/internal/sessiontoken"
 	"rescind/internal/telemetry"
@@ -74,6 +75,8 @@ type Config struct {
 
 // Manager keeps the sessions of a guard's users. It is safe for concurrent use.
 type Manager struct {
+	secret.Named[Manager]
+
 	config Config // All defaults are filled in.
 	guard  *guard.Guard
 	host   *host.Host
@@ -111,7 +114,7 @@ func New(ctx context.Context, g *guard.Guard, c Config) (*Manager, error) {
 		failedLogins: newFailedLogins(),
 		failures:     telemetry.LogLimiter{Period: time.Minute},
 	}
-	for _, name := range g.Verifier().Names(rescind.Key{Scope: rescind.ScopeIss, Issuer: m.host.Issuer.Issuer}) {
+	for _, name := range g.Verifier().Names(rescind.Key{Scope: rescind.ScopeIss, Issuer: m.host.Issuer.Get().Issuer}) {
 		m.issuerNames = append(m.issuerNames, name.Issuer)
 	}
 
@@ -168,7 +171,7 @@ func (m *Manager) checkGuard() error {
 			"rescindtest.NewNode; a wrapper must embed the node's own type, and not an interface")
 	case m.host.IsKeyless:
 		return errors.New("the guard has OwnParser and no key, so it cannot check access tokens; set guard.Config.Secret")
-	case m.host.Issuer.SubjectPrefixClaim != "":
+	case m.host.Issuer.Get().SubjectPrefixClaim != "":
 		return errors.New("the guard has Issuer.SubjectPrefixClaim, but a session has only one name for its user; " +
 			"remove that setting, and make the tenant a part of the user's ID")
 	}
@@ -182,10 +185,10 @@ func (c Config) withDefaults(h *host.Host) (Config, error) {
 		return c, nil
 	}
 
-	if len(h.Issuer.HS256Secret) == 0 {
+	if len(h.Issuer.Get().HS256Secret) == 0 {
 		return c, errors.New("set Config.Sign, because the guard has no Secret to sign with")
 	}
-	secret, err := keys.DecodeHMACSecret(bytes.Clone(h.Issuer.HS256Secret), h.Issuer.HS256SecretEncoding)
+	secret, err := keys.DecodeHMACSecret(bytes.Clone(h.Issuer.Get().HS256Secret), h.Issuer.Get().HS256SecretEncoding)
 	c.Sign = func(claims jwt.MapClaims) (string, error) {
 		return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
 	}

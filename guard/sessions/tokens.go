@@ -2,14 +2,15 @@ package sessions
 
 import (
 	"encoding/json"
-	"fmt"
-	"io"
-	"log/slog"
+
+	"rescind/internal/secret"
 )
 
 // Tokens is the result of a login or a refresh. Its JSON is an OAuth token response (RFC 6749 section 5.1). The
-// packages fmt and log/slog print a placeholder instead of it.
+// packages fmt and log/slog print only the name of its type.
 type Tokens struct {
+	secret.Unprinted[Tokens] `json:"-"`
+
 	AccessToken  string `json:"access_token"`
 	RefreshToken string `json:"refresh_token,omitempty"`
 	ExpiresIn    int    `json:"expires_in"` // The access token is valid for this many seconds.
@@ -22,8 +23,6 @@ func (t Tokens) wantsCookie() bool {
 	return t.RefreshToken != "" && !parsed.hasNoCookie()
 }
 
-const redacted = "[tokens]"
-
 // MarshalJSON adds the member token_type to the fields.
 func (t Tokens) MarshalJSON() ([]byte, error) {
 	type fields Tokens
@@ -32,9 +31,3 @@ func (t Tokens) MarshalJSON() ([]byte, error) {
 		TokenType string `json:"token_type"`
 	}{fields: fields(t), TokenType: "Bearer"})
 }
-
-// Format hides the tokens from package fmt.
-func (Tokens) Format(f fmt.State, _ rune) { io.WriteString(f, redacted) }
-
-// LogValue hides the tokens from package log/slog.
-func (Tokens) LogValue() slog.Value { return slog.StringValue(redacted) }

@@ -16,6 +16,7 @@ import (
 	"rescind/internal/logout"
 	"rescind/internal/problem"
 	"rescind/internal/rules"
+	"rescind/internal/secret"
 	"rescind/token/issuer"
 )
 
@@ -166,6 +167,8 @@ type oneTimeRequest struct {
 
 // OneTimeToken is the response to POST /v1/one-time-tokens.
 type OneTimeToken struct {
+	secret.Unprinted[OneTimeToken] `json:"-"`
+
 	Token     string `json:"token"`
 	ExpiresIn int    `json:"expires_in"` // seconds
 }
@@ -187,6 +190,6 @@ func (e *Endpoints) PostOneTimeToken(w http.ResponseWriter, r *http.Request) err
 	if err != nil {
 		return err
 	}
-	wire.Write(w, http.StatusOK, OneTimeToken{raw, int(time.Duration(req.Lifetime) / time.Second)})
+	wire.Write(w, http.StatusOK, OneTimeToken{Token: raw, ExpiresIn: int(time.Duration(req.Lifetime) / time.Second)})
 	return nil
 }

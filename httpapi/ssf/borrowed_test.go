@@ -39,7 +39,7 @@ func TestBorrowedAnnouncement(t *testing.T) {
 		}
 	}
 	tx := &Transmitter{
-		wake: make(chan struct{}, 1), ctx: context.Background(), outlets: []*outlet{{Receiver: pollBy("name")}},
+		wake: make(chan struct{}, 1), ctx: context.Background(), outlets: []*outlet{{Receiver: new(pollBy("name"))}},
 	}
 	name, b1 := lend("name")
 	state, b2 := lend("state")

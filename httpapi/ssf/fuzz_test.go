@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"rescind/internal/secret"
 )
 
 // answering is a transmitter that answers every poll alike.
@@ -43,7 +45,7 @@ func FuzzPollAnswer(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := &Poller{stream: s, client: s.Client, log: s.Logger, stats: PollStats{Refused: map[string]uint64{}}}
+		p := &Poller{stream: secret.Hide(&s), client: s.Client, log: s.Logger, stats: PollStats{Refused: map[string]uint64{}}}
 		fresh, err := p.poll(t.Context())
 		if n := int(taken.Load()); n > 3 || n != len(p.acks) || fresh != (n > 0) || len(p.acks)+len(p.errs) > 3 {
 			t.Fatalf("%q: %d taken, %q acknowledged, %v refused; %v", body, n, p.acks, p.errs, err)

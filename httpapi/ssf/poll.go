@@ -32,9 +32,9 @@ var errSlow = errors.New("the poll timed out")
 // It reports whether any were new. An error means that the exchange failed, or that some events were left with the
 // transmitter.
 func (p *Poller) poll(ctx context.Context) (fresh bool, err error) {
-	waiting, cancel := context.WithTimeout(ctx, p.stream.Wait)
+	waiting, cancel := context.WithTimeout(ctx, p.stream.Get().Wait)
 	defer cancel()
-	answer, err := p.exchange(waiting, pollRequest{MaxEvents: &p.stream.MaxEvents, Ack: p.acks, SetErrs: p.errs})
+	answer, err := p.exchange(waiting, pollRequest{MaxEvents: &p.stream.Get().MaxEvents, Ack: p.acks, SetErrs: p.errs})
 	switch {
 	case err != nil && waiting.Err() != nil:
 		return false, fmt.Errorf("%w: %w", errSlow, err)
@@ -54,7 +54,7 @@ func (p *Poller) poll(ctx context.Context) (fresh bool, err error) {
 			p.acks = append(p.acks, id)
 		case refused:
 			p.refuse(id, refusal)
-		case len(ids) < p.stream.MaxEvents: // the transmitter can send any surplus events again
+		case len(ids) < p.stream.Get().MaxEvents: // the transmitter can send any surplus events again
 			ids = append(ids, id)
 		}
 	}
@@ -119,7 +119,7 @@ func (p *Poller) take(ctx context.Context, id string, answer *pollResponse) (err
 	if id == "" || len(id) > maxName || json.Unmarshal(answer.Sets[id], &raw) != nil {
 		return &Refusal{"invalid_request", "the event's name is too long, or its value is not a string"}
 	}
-	return p.stream.Take(ctx, Event{Issuer: p.stream.Issuer, ID: id, Raw: raw})
+	return p.stream.Get().Take(ctx, Event{Issuer: p.stream.Get().Issuer, ID: id, Raw: raw})
 }
 
 func (p *Poller) refuse(id string, why Refusal) {
@@ -135,7 +135,7 @@ func (p *Poller) exchange(ctx context.Context, request pollRequest) (*pollRespon
 	if err != nil {
 		return nil, fmt.Errorf("write a poll: %w", err)
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, p.stream.URL, bytes.NewReader(body))
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, p.stream.Get().URL, bytes.NewReader(body))
 	if err != nil {
 		return nil, errors.New("the URL is invalid")
 	}
@@ -144,7 +144,7 @@ func (p *Poller) exchange(ctx context.Context, request pollRequest) (*pollRespon
 	if len(request.SetErrs) > 0 {
 		r.Header.Set("Content-Language", "en") // The errors' descriptions are English (RFC 8936, section 2.6).
 	}
-	if err := authorize(r, p.stream.Token); err != nil {
+	if err := authorize(r, p.stream.Get().Token); err != nil {
 		return nil, err
 	}
 	resp, err := p.client.Do(r)

@@ -12,6 +12,7 @@ import (
 
 	"rescind/internal/retry"
 	"rescind/internal/rules"
+	"rescind/internal/secret"
 	"rescind/internal/telemetry"
 )
 
@@ -36,6 +37,8 @@ const (
 
 // Event is one security event token from a poll.
 type Event struct {
+	secret.Redacted[Event]
+
 	Issuer string // the issuer that the token must have
 	ID     string // the ID under which the transmitter listed it, its jti
 	Raw    string // the token in compact serialization
@@ -44,6 +47,8 @@ type Event struct {
 // Stream configures a [Poller]: the transmitter's poll endpoint, and the handler for its events. Issuer, URL and
 // Take are required.
 type Stream struct {
+	secret.Redacted[Stream]
+
 	// Issuer is the iss of the events. It also names the stream in logs and metrics.
 	Issuer string
 
@@ -108,7 +113,7 @@ func (s Stream) withDefaults() (Stream, error) {
 // Poller polls one stream from its start until Close. Its methods are safe for
 // concurrent use.
 type Poller struct {
-	stream Stream
+	stream secret.Pointer[Stream]
 	client *http.Client
 	log    *slog.Logger
 	stop   context.CancelFunc
@@ -132,7 +137,7 @@ func StartPoller(s Stream) (*Poller, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	p := &Poller{
-		stream: s, client: peerClient(s.Client), stop: stop, done: make(chan struct{}),
+		stream: secret.Hide(&s), client: peerClient(s.Client), stop: stop, done: make(chan struct{}),
 		log:   s.Logger.With("transmitter", s.Issuer),
 		stats: PollStats{Issuer: s.Issuer, Refused: map[string]uint64{}},
 	}

@@ -56,7 +56,8 @@ func CheckReceivers(list []Receiver) error {
 
 // outlet is a receiver together with its queue.
 type outlet struct {
-	Receiver
+	*Receiver // Its URL may hold a key, and fmt follows no second pointer.
+
 	digest    []byte // of its token; nil: none
 	queue     *queue
 	announced memory        // Only the goroutine of intake uses this field.

@@ -18,6 +18,7 @@ import (
 
 	"rescind"
 	"rescind/internal/rules"
+	"rescind/internal/secret"
 	"rescind/internal/telemetry"
 )
 
@@ -35,6 +36,8 @@ type Signer interface {
 
 // TransmitterConfig configures a [Transmitter]. Issuer, Signer and Log are required.
 type TransmitterConfig struct {
+	secret.Redacted[TransmitterConfig]
+
 	Issuer    string // the iss of the events
 	Signer    Signer
 	Receivers []Receiver
@@ -124,6 +127,7 @@ func NewTransmitter(c TransmitterConfig) (*Transmitter, error) {
 		c.Logger = slog.Default()
 	}
 	t := &Transmitter{cfg: c, log: c.Logger, client: peerClient(c.Client), wake: make(chan struct{}, 1)}
+	t.cfg.Receivers = nil // Only the outlets keep these.
 	t.SetIdentity(c.Issuer, c.Signer)
 	for _, r := range c.Receivers {
 		q, err := openQueue(c.Log, r.Name, c.MaxBytes)
@@ -131,7 +135,7 @@ func NewTransmitter(c TransmitterConfig) (*Transmitter, error) {
 			return nil, err
 		}
 		o := &outlet{
-			Receiver: r, queue: q, polls: make(chan struct{}, pollsAtOnce),
+			Receiver: &r, queue: q, polls: make(chan struct{}, pollsAtOnce),
 			stats: ReceiverStats{Name: r.Name, Refused: map[string]uint64{}},
 		}
 		if r.SHA256 != "" {

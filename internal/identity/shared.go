@@ -15,7 +15,7 @@ func (k Key) Shared(public [PublicSize]byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read a member's key: %w", err)
 	}
-	secret, err := k.x25519.ECDH(peer)
+	secret, err := k.x25519.Get().ECDH(peer)
 	if err != nil {
 		return nil, fmt.Errorf("agree on a key with a member: %w", err) // a point of low order
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"rescind/internal/secret"
 	"rescind/token/internal/strict"
 )
 
@@ -22,9 +23,14 @@ import (
 // response. The nonce is therefore an HMAC of the header and the token, so different tokens get different nonces.
 // go-jose always draws a random nonce, which is why Encrypter calls AES-GCM itself.
 type Encrypter struct {
-	keys []Key
+	secret.Redacted[Encrypter]
 
-	// The fields below belong to the key that encrypts. aead is nil if no key does.
+	keys   secret.Pointer[[]Key]
+	active secret.Pointer[activeKey] // nil if no key encrypts
+}
+
+// activeKey is the key that encrypts, ready for use.
+type activeKey struct {
 	aead     cipher.AEAD
 	header   string // in base64url
 	nonceKey []byte
@@ -33,27 +39,31 @@ type Encrypter struct {
 // NewEncrypter returns an Encrypter that uses the first of keys that is not DecryptOnly. That key must be for dir
 // with AES-GCM. Without such a key, the Encrypter leaves tokens as they are.
 func NewEncrypter(keys []Key) (*Encrypter, error) {
-	e := new(Encrypter)
+	var owned []Key
 	for i, k := range keys {
 		if err := k.Validate(); err != nil {
 			return nil, fmt.Errorf("encryption key %d: %w", i+1, err)
 		}
-		if k.KeyID == "" || slices.ContainsFunc(e.keys, func(other Key) bool { return other.KeyID == k.KeyID }) {
+		if k.KeyID == "" || slices.ContainsFunc(owned, func(other Key) bool { return other.KeyID == k.KeyID }) {
 			return nil, fmt.Errorf("encryption key %d: it has no kid, or is listed twice", i+1)
 		}
-		e.keys = append(e.keys, k.owned())
+		owned = append(owned, k.owned())
 	}
-	i := slices.IndexFunc(e.keys, func(k Key) bool { return !k.DecryptOnly })
+
+	e := &Encrypter{keys: secret.Hide(&owned)}
+	i := slices.IndexFunc(owned, func(k Key) bool { return !k.DecryptOnly })
 	if i < 0 {
 		return e, nil
 	}
-	if err := e.use(e.keys[i]); err != nil {
+	active := new(activeKey)
+	if err := active.use(owned[i]); err != nil {
 		return nil, fmt.Errorf("encryption key %d: %w", i+1, err)
 	}
+	e.active = secret.Hide(active)
 	return e, nil
 }
 
-func (e *Encrypter) use(k Key) error {
+func (a *activeKey) use(k Key) error {
 	if !k.IsDirect() || !strings.HasSuffix(k.Encryption, "GCM") {
 		return errors.New("it must have alg dir and enc A128GCM, A192GCM or A256GCM")
 	}
@@ -63,37 +73,37 @@ func (e *Encrypter) use(k Key) error {
 	if err != nil {
 		return err
 	}
-	e.header = strict.Base64.EncodeToString(header)
-	if e.nonceKey, err = hkdf.Key(sha256.New, secret, nil, "rescind jwe nonce", sha256.Size); err != nil {
+	a.header = strict.Base64.EncodeToString(header)
+	if a.nonceKey, err = hkdf.Key(sha256.New, secret, nil, "rescind jwe nonce", sha256.Size); err != nil {
 		return err
 	}
 	block, err := aes.NewCipher(secret)
 	if err != nil {
 		return err
 	}
-	e.aead, err = cipher.NewGCM(block)
+	a.aead, err = cipher.NewGCM(block)
 	return err
 }
 
 // Keys returns the keys that decrypt the issuer's tokens.
-func (e *Encrypter) Keys() []Key { return slices.Clone(e.keys) }
+func (e *Encrypter) Keys() []Key {
+	if e.keys.Get() == nil {
+		return nil
+	}
+	return slices.Clone(*e.keys.Get())
+}
 
 // Encrypt returns signed as a JWE in Compact Serialization, or unchanged if no key encrypts.
 func (e *Encrypter) Encrypt(signed string) string {
-	if e.aead == nil {
+	a := e.active.Get()
+	if a == nil {
 		return signed
 	}
-	mac := hmac.New(sha256.New, e.nonceKey)
-	mac.Write([]byte(e.header + "." + signed))
-	nonce := mac.Sum(nil)[:e.aead.NonceSize()]
-	encrypted := e.aead.Seal(nil, nonce, []byte(signed), []byte(e.header))
+	mac := hmac.New(sha256.New, a.nonceKey)
+	mac.Write([]byte(a.header + "." + signed))
+	nonce := mac.Sum(nil)[:a.aead.NonceSize()]
+	encrypted := a.aead.Seal(nil, nonce, []byte(signed), []byte(a.header))
 	ciphertext, tag := encrypted[:len(signed)], encrypted[len(signed):]
 	encode := strict.Base64.EncodeToString
-	return e.header + ".." + encode(nonce) + "." + encode(ciphertext) + "." + encode(tag)
+	return a.header + ".." + encode(nonce) + "." + encode(ciphertext) + "." + encode(tag)
 }
-
-// String hides the keys from fmt.
-func (e Encrypter) String() string { return "jwe.Encrypter(redacted)" }
-
-// GoString hides the keys from fmt's %#v.
-func (e Encrypter) GoString() string { return e.String() }

@@ -16,6 +16,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind/internal/problem"
+	"rescind/internal/secret"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 )
@@ -115,6 +116,9 @@ func Parse(raw string, maxDepth int, claim func(name string, dec *jsontext.Decod
 
 // Keys are the decryption keys of all issuers.
 type Keys []IssuerKey
+
+// Format prints the name of the type for every verb, in place of the keys.
+func (Keys) Format(f fmt.State, verb rune) { secret.Unprinted[Keys]{}.Format(f, verb) }
 
 // IssuerKey is a validated Key together with the issuer whose tokens it decrypts.
 type IssuerKey struct {

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"rescind/internal/keys"
+	"rescind/internal/secret"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
@@ -18,6 +19,8 @@ import (
 // Key decrypts tokens that an issuer encrypts for this service (JWE,
 // RFC 7516). Algorithm, Encryption and Key are required.
 type Key struct {
+	secret.Redacted[Key]
+
 	// KeyID is compared with the kid of the JWE header byte for byte. Two different keys
 	// of a Verifier must not share one. A key without KeyID is tried for tokens whose kid no key has.
 	// A token without kid is tried with each key that fits its alg and enc, if there are at most four.
@@ -71,12 +74,6 @@ func (k Key) owned() Key {
 	}
 	return k
 }
-
-// String hides the key from fmt.
-func (k Key) String() string { return "jwe.Key(redacted)" }
-
-// GoString hides the key from fmt's %#v.
-func (k Key) GoString() string { return k.String() }
 
 // Validate returns an error if k is invalid. The error contains no key material.
 func (k Key) Validate() error {

@@ -13,6 +13,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-json-experiment/json"
 
+	"rescind/internal/secret"
 	"rescind/token/internal/strict"
 )
 
@@ -30,6 +31,8 @@ const (
 // JWK is the JSON form of a public or private key (RFC 7517 section 4). It omits the certificate members, such as
 // x5c, which this package ignores.
 type JWK struct {
+	secret.Unprinted[JWK] `json:"-"`
+
 	Type       string   `json:"kty,omitzero"`
 	Use        string   `json:"use,omitzero"`
 	Operations []string `json:"key_ops,omitempty"`

@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/retry"
+	"rescind/internal/secret"
 )
 
 const (
@@ -31,10 +32,10 @@ var keySetDocument = netpolicy.Document{
 
 // Remote keeps a key set up to date from a URL. If a fetch fails, the last valid set stays in use.
 type Remote struct {
-	typeName
+	secret.Named[Remote]
 
-	url    string // the URL of the set, or of the issuer if the set is discovered
-	issuer string // the issuer whose metadata name the set's URL; "" if that URL is configured
+	url    secret.Pointer[string] // the URL of the set, or of the issuer if the set is discovered
+	issuer string                 // the issuer whose metadata name the set's URL; "" if that URL is configured
 	client *http.Client
 	leeway time.Duration
 	now    func() time.Time
@@ -69,7 +70,7 @@ func NewRemote(rawURL string, c RemoteConfig) (*Remote, error) {
 			"shows", err)
 	}
 	r := &Remote{
-		url:    rawURL,
+		url:    secret.Hide(&rawURL),
 		client: netpolicy.Client(c.Client),
 		leeway: c.Leeway,
 		now:    c.Now,
@@ -92,7 +93,7 @@ func Discover(issuer string, c RemoteConfig) (*Remote, error) {
 }
 
 // URL returns the URL of the key set, or the issuer's URL if the set is discovered.
-func (r *Remote) URL() string { return r.url }
+func (r *Remote) URL() string { return *r.url.Get() }
 
 // Discovered reports whether r finds its keys through the issuer's metadata.
 func (r *Remote) Discovered() bool { return r.issuer != "" }
@@ -181,7 +182,7 @@ func (r *Remote) awaitNextFetch(ctx context.Context, wasWanted bool) (isWanted b
 // fetch downloads the set and stores it if it is valid.
 func (r *Remote) fetch(ctx context.Context) error {
 	began := r.now()
-	where := r.url
+	where := r.URL()
 	if r.issuer != "" {
 		var err error
 		if where, err = keysOf(ctx, r.client, r.issuer); err != nil {

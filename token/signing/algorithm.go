@@ -62,7 +62,7 @@ func algorithmOf(public crypto.PublicKey) (string, error) {
 // golang-jwt's ECDSA supports only random nonces. An external signer may not be deterministic.
 func (k *Key) signature(input string) ([]byte, error) {
 	if k.algorithm == EdDSA {
-		sig, err := k.signer.Sign(nil, []byte(input), crypto.Hash(0))
+		sig, err := k.private().Sign(nil, []byte(input), crypto.Hash(0))
 		if err == nil && len(sig) != ed25519.SignatureSize {
 			err = errors.New("the signer returned no Ed25519 signature")
 		}
@@ -73,7 +73,7 @@ func (k *Key) signature(input string) ([]byte, error) {
 		nonces = nil // crypto/ecdsa then signs by RFC 6979
 	}
 	sum := sha256.Sum256([]byte(input))
-	sig, err := k.signer.Sign(nonces, sum[:], crypto.SHA256)
+	sig, err := k.private().Sign(nonces, sum[:], crypto.SHA256)
 	if err != nil {
 		return nil, err
 	}

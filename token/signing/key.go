@@ -9,15 +9,18 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
+	"rescind/internal/secret"
 	"rescind/token/jwks"
 )
 
 // Key is one key of a KeySet, as an issuer uses it. It is immutable.
 type Key struct {
+	secret.Redacted[Key]
+
 	kid       string // the configured kid, or else the RFC 7638 thumbprint
 	algorithm string // one of Algorithms
 	public    crypto.PublicKey
-	signer    crypto.Signer
+	signer    secret.Pointer[crypto.Signer]
 	held      bool     // signer is the private key itself and can be saved; false for a KMS or an HSM
 	form      jwks.JWK // the public part, without kid
 
@@ -25,11 +28,7 @@ type Key struct {
 	until rescind.Millis // when its last token expires; 0 if it has no successor yet
 }
 
-// String hides the private key from fmt.
-func (Key) String() string { return "signing.Key" }
-
-// GoString hides the private key from fmt's %#v.
-func (k Key) GoString() string { return k.String() }
+func (k *Key) private() crypto.Signer { return *k.signer.Get() }
 
 // ID returns the kid.
 func (k *Key) ID() string { return k.kid }
@@ -53,7 +52,7 @@ func generateKey(algorithm string, from rescind.Millis) (*Key, error) {
 
 // newKey returns the Key for signer, with its thumbprint as the kid.
 func newKey(signer crypto.Signer) (*Key, error) {
-	k := &Key{signer: signer, public: signer.Public()}
+	k := &Key{signer: secret.Hide(&signer), public: signer.Public()}
 	var err error
 	if k.algorithm, err = algorithmOf(k.public); err != nil {
 		return nil, err
@@ -86,7 +85,7 @@ func (k *Key) jwk(private bool) (jwks.JWK, error) {
 	m := k.form
 	if private {
 		var err error
-		if m, err = jwks.Of(k.signer, ""); err != nil {
+		if m, err = jwks.Of(k.private(), ""); err != nil {
 			return jwks.JWK{}, fmt.Errorf("signing: %w", err)
 		}
 		m.Algorithm, m.Use = k.algorithm, jwks.UseSignature

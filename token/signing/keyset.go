@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
+	"rescind/internal/secret"
 	"rescind/token/internal/names"
 	"rescind/token/jwks"
 )
@@ -19,6 +20,8 @@ import (
 // KeySet holds an issuer's keys. One key signs at any time, and all of them verify. The clock determines which key
 // signs, so nodes with the same keys switch at the same moment. A KeySet is safe for concurrent use.
 type KeySet struct {
+	secret.Redacted[KeySet]
+
 	// mu guards pairs. public is derived from pairs, so that verifiers need no lock.
 	mu     sync.Mutex
 	pairs  []*Key // sorted by from, latest first; never empty, and never changed in place

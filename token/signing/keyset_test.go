@@ -67,7 +67,7 @@ func TestThumbprintIsTheKeyID(t *testing.T) {
 
 func TestKeyFilesThatAreRefused(t *testing.T) {
 	private := func(change func(*jwks.JWK)) []byte { return jwksOf(jwk(testECKey(), "k", change)) }
-	other := jwk(must(Generate()).current().signer, "k", nil)
+	other := jwk(must(Generate()).current().private(), "k", nil)
 	p384 := jwksOf(jwk(must(ecdsa.GenerateKey(elliptic.P384(), rand.Reader)), "k", nil))
 	for name, c := range map[string]struct {
 		content []byte

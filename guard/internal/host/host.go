@@ -11,6 +11,7 @@ import (
 
 	"rescind/internal/issuertext"
 	"rescind/internal/logout"
+	"rescind/internal/secret"
 	"rescind/token"
 )
 
@@ -21,8 +22,8 @@ const TrialSession = "rescind-trial"
 // Host is a guard as package sessions sees it. The guard sets the exported fields before it is shared. The methods are
 // safe for concurrent use.
 type Host struct {
-	Issuer         token.TrustedIssuer // The guard's other settings have completed it.
-	IsKeyless      bool                // The secret in Issuer is random, and no application knows it.
+	Issuer         secret.Pointer[token.TrustedIssuer] // The guard's other settings have completed it.
+	IsKeyless      bool                                // The secret in Issuer is random, and no application knows it.
 	Lifetime       time.Duration
 	Places         token.Places // Requests carry access tokens in these places.
 	TrustedOrigins []string

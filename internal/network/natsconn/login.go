@@ -9,12 +9,15 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"rescind/internal/secret"
 	"rescind/internal/userfile"
 )
 
 // Login names the files. At most one of CredsFile, NKeyFile, TokenFile and User is set; a client certificate goes with
 // each of them, or alone. The zero Login is for servers that require no authentication.
 type Login struct {
+	secret.Redacted[Login]
+
 	CredsFile    string // a user's JWT and seed, as nsc writes them
 	NKeyFile     string // a user's seed, as nk writes it
 	TokenFile    string // a token
@@ -32,6 +35,12 @@ type Login struct {
 // Check reads the files once, and reports their errors under the names of the settings. Otherwise a missing file would
 // look like a server that is down. urls lists the servers.
 func (l Login) Check(urls string) error {
+	if l.Like == nil { // The addresses of a connection are known to work.
+		if err := checkURLs(urls); err != nil {
+			return err
+		}
+	}
+
 	ways := l.Methods()
 	switch {
 	case l.Like != nil && l != Login{Like: l.Like}:

@@ -7,16 +7,18 @@ import (
 	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
+
+	"rescind/internal/secret"
 )
 
 // Identity is a Login as one connection uses it.
 type Identity struct {
-	login Login
+	login secret.Pointer[Login]
 	conn  atomic.Pointer[nats.Conn]
 }
 
 // New returns the Identity of a connection that is about to be made.
-func (l Login) New() *Identity { return &Identity{login: l} }
+func (l Login) New() *Identity { return &Identity{login: secret.Hide(&l)} }
 
 // Options returns the options of nats.Connect for connections that dialer makes. An inProcess connection dials nothing
 // and uses no TLS.
@@ -25,7 +27,7 @@ func (i *Identity) Options(dialer *net.Dialer, inProcess bool) []nats.Option {
 }
 
 func (i *Identity) options(dialer nats.CustomDialer, inProcess bool) []nats.Option {
-	l := i.login
+	l := i.login.Get()
 	options := []nats.Option{nats.SetCustomDialer(identityDialer{i, dialer})}
 	switch {
 	case l.Like != nil:
@@ -86,11 +88,11 @@ func (l Login) tlsOption(o *nats.Options) error {
 // nkeyOption is nats.NkeyOptionFromSeed for a file that may change.
 func (i *Identity) nkeyOption() nats.Option {
 	return func(o *nats.Options) error {
-		public, err := userKey(i.login.NKeyFile)
+		public, err := userKey(i.login.Get().NKeyFile)
 		if err != nil {
 			return err
 		}
-		return nats.Nkey(public, signer(i.login.NKeyFile))(o)
+		return nats.Nkey(public, signer(i.login.Get().NKeyFile))(o)
 	}
 }
 
@@ -102,7 +104,7 @@ func (i *Identity) Bind(conn *nats.Conn) { i.conn.Store(conn) }
 // key; TestNATSLogin fails if that changes.
 func (i *Identity) renew() {
 	conn := i.conn.Load()
-	if conn == nil || i.login.NKeyFile == "" {
+	if conn == nil || i.login.Get().NKeyFile == "" {
 		return
 	}
 	var now nats.Options

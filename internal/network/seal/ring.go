@@ -58,7 +58,7 @@ func (r *Ring) Set(keys [][32]byte) error {
 
 func find(sealers []*Sealer, key [32]byte) *Sealer {
 	for _, s := range sealers {
-		if bytes.Equal(s.key[:], key[:]) {
+		if bytes.Equal(s.key.Get()[:], key[:]) {
 			return s
 		}
 	}
@@ -68,7 +68,7 @@ func find(sealers []*Sealer, key [32]byte) *Sealer {
 // SecretsOf returns the cluster's name and the keys of r. It is not a method, because programs can reach those.
 func SecretsOf(r *Ring) (cluster string, keys [][32]byte) {
 	for _, s := range *r.sealers.Load() {
-		keys = append(keys, *s.key)
+		keys = append(keys, *s.key.Get())
 	}
 	return r.cluster, keys
 }

@@ -13,6 +13,7 @@ import (
 
 	"rescind/internal/keys"
 	"rescind/internal/network/delivery"
+	"rescind/internal/secret"
 )
 
 // An encrypted message has this layout, with sizes in bytes:
@@ -56,12 +57,12 @@ var (
 // Sealer encrypts and authenticates messages. The package documentation states its guarantees. It is safe for
 // concurrent use.
 type Sealer struct {
-	key     *[32]byte // This is a pointer, so that fmt does not print the key.
+	key     secret.Pointer[[32]byte]
 	cluster string
 
 	// The cipher for outgoing messages is derived from this Sealer's salt. No nonce repeats under it, because the
 	// counter only increases and each Sealer has a new random salt.
-	own     cipher.AEAD
+	own     secret.Pointer[cipher.AEAD]
 	salt    [saltSize]byte
 	counter atomic.Uint64
 
@@ -74,10 +75,10 @@ func NewSealer(key [32]byte, cluster string) (*Sealer, error) {
 	if cluster == "" || len(cluster) > delivery.MaxCluster {
 		return nil, fmt.Errorf("encrypt for cluster %.64q: its name must have 1 to %d bytes", cluster, delivery.MaxCluster)
 	}
-	s := &Sealer{key: &key, cluster: cluster, known: newKnownSalts()}
+	s := &Sealer{key: secret.Hide(&key), own: secret.Hide(new(cipher.AEAD)), cluster: cluster, known: newKnownSalts()}
 	rand.Read(s.salt[:]) // Read never returns an error. It crashes the process instead.
 	var err error
-	if s.own, err = s.derive(s.salt); err != nil {
+	if *s.own.Get(), err = s.derive(s.salt); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -85,7 +86,7 @@ func NewSealer(key [32]byte, cluster string) (*Sealer, error) {
 
 // derive returns the cipher for messages with the given salt.
 func (s *Sealer) derive(salt [saltSize]byte) (cipher.AEAD, error) {
-	key, err := hkdf.Key(sha256.New, s.key[:], salt[:], "rescind seal 1 "+s.cluster, 32)
+	key, err := hkdf.Key(sha256.New, s.key.Get()[:], salt[:], "rescind seal 1 "+s.cluster, 32)
 	if err != nil {
 		return nil, fmt.Errorf("derive an encryption key: %w", err)
 	}
@@ -109,7 +110,7 @@ func (s *Sealer) Seal(msg []byte) []byte {
 	var nonce [12]byte
 	copy(nonce[nonceOffset:], out[counterAt:headerSize])
 	// #nosec G407 -- the nonce is a counter, and the key is this process's own
-	return s.own.Seal(out, nonce[:], msg, out[:headerSize])
+	return (*s.own.Get()).Seal(out, nonce[:], msg, out[:headerSize])
 }
 
 // Open decrypts a message into a new slice. Its error is or wraps [ErrForeignVersion], [ErrTruncated],

@@ -176,7 +176,7 @@ func fixedSealer(t testing.TB) *Sealer {
 		s.salt[i] = byte(i)
 	}
 	var err error
-	if s.own, err = s.derive(s.salt); err != nil {
+	if *s.own.Get(), err = s.derive(s.salt); err != nil {
 		t.Fatal(err)
 	}
 	return s

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
+	"iter"
 	"strings"
 )
 
@@ -22,15 +23,26 @@ const partBytes = 9
 
 // Find returns the name of a form in which output holds secret or a part of it, or "".
 func Find(output string, secret []byte) (form string) {
-	length := min(partBytes, len(secret))
-	for start := range len(secret) - length + 1 { // One of three neighbouring parts is aligned with any base64.
-		for _, e := range encodings {
-			if strings.Contains(output, e.encode(secret[start:start+length])) {
-				return e.name
-			}
+	for text, form := range Parts(secret) {
+		if strings.Contains(output, text) {
+			return form
 		}
 	}
 	return ""
+}
+
+// Parts yields each text that would show a part of secret, with the name of its form.
+func Parts(secret []byte) iter.Seq2[string, string] {
+	return func(yield func(text, form string) bool) {
+		length := min(partBytes, len(secret))
+		for start := range len(secret) - length + 1 { // One of three neighbouring parts is aligned with any base64.
+			for _, e := range encodings {
+				if !yield(e.encode(secret[start:start+length]), e.name) {
+					return
+				}
+			}
+		}
+	}
 }
 
 var encodings = []struct {

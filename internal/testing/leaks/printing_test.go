@@ -1,15 +1,8 @@
 package leaks_test
 
 import (
-	"encoding/json"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"io"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -19,112 +12,168 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/guard"
-	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/leaks"
-	"rescind/token/jwe"
 )
 
-// printAll prints v in every way that a program would.
-func printAll(out io.Writer, v any) {
-	fmt.Fprintf(out, "%v\n%+[1]v\n%#[1]v\n", v)
-	slog.New(slog.NewTextHandler(out, nil)).Info("", "value", v)
-	slog.New(slog.NewJSONHandler(out, nil)).Info("", "value", v)
-	text, err := json.Marshal(v)
-	fmt.Fprintln(out, string(text), err)
+// formats has every verb of fmt, one that does not exist, the flags that change a form, and a surplus argument.
+var formats = append(strings.Fields("%v %T %t %b %c %d %o %O %q %x %X %U %e %E %f %F %g %G %s %p %w %z"),
+	"%+v", "%#v", "% x", "%#x", "%+q", "")
+
+// A nesting is a way in which a program passes a value to a logger.
+type nesting struct {
+	name  string
+	value any
+
+	// skipsMethods reports whether fmt prints the fields of the value for this format, whatever methods it has.
+	skipsMethods func(format string) bool
 }
 
-// formsOf returns a value by pointer and as a copy, and both also inside another value. It also accepts a non-pointer.
-func formsOf(pointer any) []any {
-	type holder struct{ Field any }
-	value := reflect.Indirect(reflect.ValueOf(pointer)).Interface()
-	return []any{pointer, value, []any{pointer}, holder{Field: value}}
+// nestingsOf returns a value by pointer and as a copy, both alone and inside other values.
+func nestingsOf(pointer any) (all []nesting) {
+	type exported struct{ Field any }
+	type unexported struct{ field any }
+	isReportedAsWrong := func(format string) bool { return format == "%p" || format == "%w" }
+
+	copied := reflect.ValueOf(pointer).Elem().Interface()
+	for how, v := range map[string]any{"a pointer": pointer, "a copy": copied} {
+		inUnexported := func(format string) bool { return how == "a copy" || !strings.HasSuffix(format, "v") }
+		all = append(all,
+			nesting{name: how + " alone", value: v, skipsMethods: isReportedAsWrong},
+			nesting{name: how + " in a slice", value: []any{v}, skipsMethods: isReportedAsWrong},
+			nesting{name: how + " in a map", value: map[string]any{"key": v}, skipsMethods: isReportedAsWrong},
+			nesting{name: how + " in an exported field", value: &exported{Field: v}, skipsMethods: isReportedAsWrong},
+			nesting{name: how + " in an unexported field", value: &unexported{field: v}, skipsMethods: inUnexported},
+		)
+	}
+	return all
 }
 
+// withoutExportedFields returns a pointer to a copy of a value, with only what the value keeps in unexported fields.
+func withoutExportedFields(pointer any) any {
+	copied := reflect.New(reflect.TypeOf(pointer).Elem())
+	if copied.Elem().Kind() == reflect.Struct {
+		copied.Elem().Set(reflect.ValueOf(pointer).Elem())
+		for field, value := range copied.Elem().Fields() {
+			if field.IsExported() {
+				value.SetZero()
+			}
+		}
+	}
+	return copied.Interface()
+}
+
+// Each public type that can hold a token, a key or a password shows none of them, however it is printed. Go leaves two
+// exceptions, which docs/library/leaks.md states:
+//
+//   - Where fmt calls no method, it shows a secret in an exported field.
+//   - The JSON handler shows a nested value whose purpose is to carry a secret as JSON.
 func TestPrintingShowsNoSecret(t *testing.T) {
 	b := &bed{t: t, secrets: map[string][]byte{}}
-	pointers := b.values()
+	closed, open, documents := b.closedValues(), b.openValues(), b.documents()
+	s := newSearch(t, b.secrets)
 
-	for _, pointer := range pointers {
-		var output strings.Builder
-		for _, value := range formsOf(pointer) {
-			printAll(&output, value)
+	for _, pointer := range closed {
+		for _, n := range nestingsOf(pointer) {
+			s.print(pointer, n, formats)
+			s.log(pointer, n, true)
 		}
-		for purpose, secret := range b.secrets {
-			if form := leaks.Find(output.String(), secret); form != "" {
-				t.Errorf("printing %T shows %s %s", pointer, purpose, form)
+	}
+
+	for _, pointer := range slices.Concat(open, documents) {
+		for _, n := range nestingsOf(pointer) {
+			s.print(pointer, n, slices.DeleteFunc(slices.Clone(formats), n.skipsMethods))
+			if !n.skipsMethods("%+v") { // The text handler prints with this format.
+				s.log(pointer, n, strings.HasSuffix(n.name, "alone") || !slices.Contains(documents, pointer))
+			}
+		}
+		for _, n := range nestingsOf(withoutExportedFields(pointer)) {
+			s.print(pointer, n, formats)
+			s.log(pointer, n, true)
+		}
+	}
+
+	wantEveryTypeJudged(t, slices.Concat(closed, open, documents))
+}
+
+// search looks for many secrets in much output.
+type search struct {
+	t *testing.T
+
+	parts    map[string][]part // The keys are the first keyBytes of each part.
+	searched map[string]bool   // Most nestings and verbs repeat the same output.
+	reported map[string]bool
+}
+
+// part is a text that shows a secret.
+type part struct{ text, purpose string }
+
+// keyBytes is at most the length of the shortest part.
+const keyBytes = 9
+
+func newSearch(t *testing.T, secrets map[string][]byte) *search {
+	s := &search{t: t, parts: map[string][]part{}, searched: map[string]bool{}, reported: map[string]bool{}}
+	for purpose, secret := range secrets {
+		for text := range leaks.Parts(secret) {
+			s.add(part{text: text, purpose: purpose})
+		}
+
+		// Each verb has its own way to list bytes, such as binary or octal. A wrong verb names the type before each byte.
+		for _, format := range formats {
+			if list, isList := strings.CutPrefix(fmt.Sprintf(format, secret[:keyBytes]), "["); isList && format != "%T" {
+				list = wrongVerb.ReplaceAllString(list, "") // Otherwise many parts would have the same key.
+				s.add(part{text: strings.TrimSuffix(list, "]"), purpose: purpose})
 			}
 		}
 	}
-	wantEveryTypeJudged(t, pointers)
+	return s
 }
 
-const (
-	root         = "../../.."
-	harmlessFile = "testdata/harmless.txt"
-)
+var wrongVerb = regexp.MustCompile(`^%!.\(uint8=`)
 
-// wantEveryTypeJudged fails for an exported struct with private fields that is neither printed nor listed as harmless.
-func wantEveryTypeJudged(t *testing.T, printed []any) {
-	comments := regexp.MustCompile(`#.*`)
-	harmless := strings.Fields(comments.ReplaceAllString(fixtures.ReadText(t, harmlessFile), ""))
-	judged := slices.Clone(harmless)
-	for _, pointer := range printed {
-		kind := reflect.Indirect(reflect.ValueOf(pointer)).Type()
-		judged = append(judged, kind.PkgPath()+"."+kind.Name())
-	}
+func (s *search) add(p part) { s.parts[p.text[:keyBytes]] = append(s.parts[p.text[:keyBytes]], p) }
 
-	all := typesWithPrivateFields(t)
-	for _, name := range all {
-		if !slices.Contains(judged, name) {
-			t.Errorf("%s has private fields; add it to bed.values, or to %s if it can hold no secret", name, harmlessFile)
-		}
-	}
-	for _, name := range harmless {
-		if !slices.Contains(all, name) {
-			t.Errorf("%s is no exported struct with private fields; remove it from %s", name, harmlessFile)
-		}
+func (s *search) print(pointer any, n nesting, formats []string) {
+	for _, format := range formats {
+		output := fmt.Sprintf(format, n.value)
+		s.scan(pointer, fmt.Sprintf("%q of %s", format, n.name), output)
 	}
 }
 
-// typesWithPrivateFields returns the structs of the API listing that have an unexported field.
-func typesWithPrivateFields(t *testing.T) (names []string) {
-	listing := fixtures.ReadText(t, root+"/docs/reference/api.txt")
-	for _, section := range strings.Split(listing, "\n=== ")[1:] {
-		importPath, declarations, _ := strings.Cut(section, "\n")
-		for _, file := range sourcesOf(t, importPath) {
-			for node := range ast.Preorder(file) {
-				spec, isType := node.(*ast.TypeSpec)
-				if isType && hasPrivateField(spec) && strings.Contains(declarations, "type "+spec.Name.Name+" struct") {
-					names = append(names, importPath+"."+spec.Name.Name)
-				}
+func (s *search) log(pointer any, n nesting, withJSON bool) {
+	var output strings.Builder
+	handlers := []slog.Handler{slog.NewTextHandler(&output, nil)}
+	if withJSON {
+		handlers = append(handlers, slog.NewJSONHandler(&output, nil))
+	}
+
+	for _, handler := range handlers {
+		output.Reset()
+		slog.New(handler).With("attached", n.value).Info("", "value", n.value, slog.Group("group", "member", n.value))
+		s.scan(pointer, fmt.Sprintf("%T of %s", handler, n.name), output.String())
+	}
+}
+
+func (s *search) scan(pointer any, how, output string) {
+	if s.searched[output] {
+		return
+	}
+	s.searched[output] = true
+
+	for rest := output; len(rest) >= keyBytes; rest = rest[1:] {
+		for _, p := range s.parts[rest[:keyBytes]] {
+			if strings.HasPrefix(rest, p.text) {
+				s.report(pointer, how, p.purpose)
 			}
 		}
 	}
-	return names
 }
 
-func sourcesOf(t *testing.T, importPath string) (files []*ast.File) {
-	dir := root + strings.TrimPrefix(importPath, "rescind")
-	for _, entry := range must(os.ReadDir(dir))(t) {
-		if name := entry.Name(); strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {
-			files = append(files, must(parser.ParseFile(token.NewFileSet(), filepath.Join(dir, name), nil, 0))(t))
-		}
+// report fails the test, once for each type and secret.
+func (s *search) report(pointer any, how, purpose string) {
+	if leak := fmt.Sprintf("%T shows %s", pointer, purpose); !s.reported[leak] {
+		s.reported[leak] = true
+		s.t.Errorf("%s, for example with %s", leak, how)
 	}
-	return files
-}
-
-func hasPrivateField(spec *ast.TypeSpec) bool {
-	fields, isStruct := spec.Type.(*ast.StructType)
-	if !isStruct {
-		return false
-	}
-	return slices.ContainsFunc(fields.Fields.List, func(field *ast.Field) bool {
-		names := field.Names
-		if embedded, isLocal := field.Type.(*ast.Ident); isLocal && names == nil {
-			names = []*ast.Ident{embedded}
-		}
-		return slices.ContainsFunc(names, func(name *ast.Ident) bool { return !name.IsExported() })
-	})
 }
 
 func TestAGuardAndItsNodePrintTheirTypes(t *testing.T) {
@@ -145,22 +194,5 @@ func (application) String() string { return "the shop" }
 func TestAnEmbedderKeepsItsString(t *testing.T) {
 	if got := fmt.Sprint(application{Guard: new(guard.Guard)}); got != "the shop" {
 		t.Errorf("the application is printed as %s", got)
-	}
-}
-
-func TestJSONOfAJWEKeyLosesOnlyTheKey(t *testing.T) {
-	const text = `{"KeyID":"a","Algorithm":"dir","Encryption":"A256GCM","Key":"given","DecryptOnly":true}`
-	var key jwe.Key
-	if err := json.Unmarshal([]byte(text), &key); err != nil || key.Key != "given" {
-		t.Fatalf("unmarshalling gives the key %v and the error %v", key.Key, err)
-	}
-
-	want := strings.Replace(text, `"given"`, "null", 1)
-	if got := must(json.Marshal(key))(t); string(got) != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-	want = strings.TrimSuffix(want, "}") + `,"Issuer":"app"}`
-	if got := must(json.Marshal(jwe.IssuerKey{Key: key, Issuer: "app"}))(t); string(got) != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }

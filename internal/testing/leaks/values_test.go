@@ -1,11 +1,13 @@
 package leaks_test
 
 import (
+	"context"
 	"crypto/ed25519"
+	"crypto/tls"
 	"encoding/hex"
 	"log/slog"
 	"net"
-	"net/http/httptest"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -26,9 +28,11 @@ import (
 	"rescind/guard/sessions"
 	"rescind/httpapi"
 	"rescind/httpapi/access"
+	"rescind/httpapi/ssf"
 	"rescind/internal/engine"
 	"rescind/internal/identity"
 	"rescind/internal/keys"
+	"rescind/internal/network/natsconn"
 	"rescind/internal/testing/leaks"
 	"rescind/internal/testing/proc"
 	"rescind/rescindtest"
@@ -62,9 +66,29 @@ func (b *bed) plant(purpose string) []byte {
 	return slices.Clone(b.secrets[purpose])
 }
 
-// values returns the values that hold secrets. Each one is closed, so that a copy races with nothing.
-func (b *bed) values() []any {
-	return slices.Concat(b.guards(), b.nodes(), b.tokens(), b.feed(), b.transports())
+func (b *bed) text(purpose string) string { return string(b.plant(purpose)) }
+
+// url returns a URL with a key in its query.
+func (b *bed) url(purpose string) string { return "https://" + b.absent() + "/?key=" + b.text(purpose) }
+
+// noteToken records a token that the product has made, and returns it.
+func (b *bed) noteToken(purpose, raw string) string {
+	b.secrets[purpose] = []byte(raw[len(raw)-32:])
+	return raw
+}
+
+// closedValues returns pointers to values that keep their secrets in unexported fields. Each value has been stopped, so
+// that a copy races with nothing.
+func (b *bed) closedValues() []any {
+	values := slices.Concat(b.guards(), b.nodes(), b.tokens(), b.feed(), b.transports(), b.events())
+	for i, v := range values {
+		if value := reflect.ValueOf(v); value.Kind() != reflect.Pointer { // An interface may hold a struct.
+			pointer := reflect.New(value.Type())
+			pointer.Elem().Set(value)
+			values[i] = pointer.Interface()
+		}
+	}
+	return values
 }
 
 func (b *bed) decryptionKeys(purpose string) []jwe.Key {
@@ -110,13 +134,16 @@ func (b *bed) guards() (values []any) {
 	defer g.Close()
 	manager := must(sessions.New(t.Context(), g, sessions.Config{}))(t)
 	tokens := must(manager.Login(t.Context(), "alice", sessions.Options{}))(t)
-	b.secrets["an access token's signature"] = []byte(tokens.AccessToken[strings.LastIndex(tokens.AccessToken, "."):])
-	verified := must(g.Check(t.Context(), tokens.AccessToken))(t)
+	b.noteToken("a session's refresh token", tokens.RefreshToken)
+	verified := must(g.Check(t.Context(), b.noteToken("an access token", tokens.AccessToken)))(t)
+	verified = verified.WithOthers([]string{b.text("a request's further token")})
+	explanation := g.Verifier().Explain(tokens.AccessToken)
 
-	request := httptest.NewRequest("POST", "/logout", nil)
-	request.Header.Set("Authorization", "Bearer "+tokens.AccessToken)
-	logout := must(token.Places(nil).ReadLogout(httptest.NewRecorder(), request))(t)
-	return append(values, g.Node(), manager, verified, (*token.Inspected)(verified), &logout)
+	now := time.Now()
+	own := token.OwnClaims{Raw: b.text("a link"), IssuedAt: now, ExpiresAt: now.Add(time.Minute)}
+	vouched := g.Verifier().Vouch(guard.DefaultIssuer, own)
+	return append(values, g, g.Node(), g.Verifier(), new(g.Verifier().ForRefresh()), manager,
+		verified, (*token.Inspected)(verified), &explanation, &vouched, must(vouched.Verify())(t))
 }
 
 func (b *bed) nodes() []any {
@@ -143,6 +170,10 @@ func (b *bed) nodes() []any {
 			HS256Secret:      b.plant("a verifier's secret"),
 			HS256MoreSecrets: [][]byte{b.plant("a verifier's further secret")},
 			DecryptionKeys:   b.decryptionKeys("a verifier's decryption key"),
+		}, {
+			Issuer:     "https://login.example",
+			Algorithms: []string{"ES256"},
+			JWKSURL:    b.url("the query of an issuer's jwks-url"),
 		}},
 		Checker: node,
 		Logger:  silent,
@@ -155,7 +186,6 @@ func (b *bed) nodes() []any {
 	rules := must(access.New(access.Config{AdminToken: adminToken, Verifier: verifier, Logger: silent}, nil))(t)
 	return []any{
 		node, (*engine.Node)(node), new(node.Status()), verifier, api, rules,
-		&httpapi.Config{Node: node, Verifier: verifier},
 		filter.New(filter.Options{Key: digests}),
 	}
 }
@@ -176,18 +206,59 @@ func (b *bed) tokens() []any {
 		Logger:         silent,
 	}))(t)
 
-	url := "https://" + b.absent() + "/keys?key=" + string(b.plant("the query of a key set's URL"))
-	remote := must(jwks.NewRemote(url, jwks.RemoteConfig{Logger: silent}))(t)
+	remote := must(jwks.NewRemote(b.url("the query of a key set's URL"), jwks.RemoteConfig{Logger: silent}))(t)
 	defer remote.Halt()
 	return []any{
 		set, set.Signer(rescind.Millis(time.Now().UnixMilli())), own, remote,
-		&encryption[0], must(jwe.NewEncrypter(encryption))(t), &jwe.Keys{{Key: encryption[0], Issuer: "app"}},
-		&token.TrustedIssuer{DecryptionKeys: encryption},
+		must(jwe.NewEncrypter(encryption))(t), b.verifiedByURL(),
 	}
 }
 
-func (b *bed) feed() []any {
+// verifiedByURL returns a token of an issuer whose URLs have keys in their queries.
+func (b *bed) verifiedByURL() *token.Verified {
 	t := b.t
+	verifier := must(token.NewVerifier(t.Context(), token.VerifierConfig{
+		Issuers: []token.TrustedIssuer{{
+			Issuer:        "app",
+			Algorithms:    []string{"ES256"},
+			JWKSURL:       b.url("the query of a token's jwks-url"),
+			StatusLists:   []string{"https://" + b.absent() + "/lists/"},
+			StatusKeysURL: b.url("the query of a token's status-jwks-url"),
+		}},
+		Checker: rescindtest.NewNode(time.Now),
+		Logger:  silent,
+	}))(t)
+	defer verifier.Close()
+
+	now := time.Now()
+	own := token.OwnClaims{Raw: "a", IssuedAt: now, ExpiresAt: now.Add(time.Minute)}
+	return must(verifier.Vouch("app", own).Verify())(t)
+}
+
+func (b *bed) events() []any {
+	t := b.t
+	poller := must(ssf.StartPoller(ssf.Stream{
+		Issuer: "https://login.example",
+		URL:    b.url("the query of a poller's URL"),
+		Take:   func(context.Context, ssf.Event) error { return nil },
+		Logger: silent,
+	}))(t)
+	defer poller.Close()
+
+	log := must(ssf.OpenLog(t.TempDir(), silent))(t)
+	defer log.Close()
+	transmitter := must(ssf.NewTransmitter(ssf.TransmitterConfig{
+		Issuer:    "https://rescind.example",
+		Signer:    must(signing.Generate())(t),
+		Log:       log,
+		Receivers: []ssf.Receiver{{Name: "a", Audience: "a", Push: b.url("the query of a receiver's URL")}},
+		Logger:    silent,
+	}))(t)
+	defer transmitter.Close()
+	return []any{poller, transmitter}
+}
+
+func (b *bed) feedKeys() stream.Keys {
 	key := b.plant("a feed's cluster key")
 	derived := stream.DeriveKeys(key, "shop")
 	b.secrets["the key of a feed's digests"] = derived.Digests[:]
@@ -196,16 +267,28 @@ func (b *bed) feed() []any {
 		seed := keys.Derive(key, "feed "+side+" of shop")
 		b.secrets["the private key of a "+side] = seed[:]
 	}
+	return derived
+}
 
+func (b *bed) feed() []any {
+	t := b.t
+	derived := b.feedKeys()
 	addresses := []string{b.absent()}
-	node := must(follower.Start(follower.Config{Parents: addresses, Key: derived.RelayText(), Logger: silent}))(t)
+	relay := follower.Config{Parents: addresses, Key: derived.RelayText(), Listen: "127.0.0.1:0", Logger: silent}
+	b.secrets["a reader's token"] = []byte(derived.ReaderTokens()[0])
+	node := must(follower.Start(relay))(t)
 	defer node.Close()
 
 	cfg := stream.ServerConfig{Feed: follow.NewFeed(follow.FeedConfig{}), Keys: derived, Logger: silent}
 	server := must(stream.Serve(must(net.Listen("tcp", "127.0.0.1:0"))(t), cfg))(t)
 	defer server.Close()
 	dialer := must(stream.NewDialer(addresses, derived))(t)
-	return []any{&derived, node, server, dialer, &stream.ServerConfig{Keys: derived}}
+	return []any{node, server, dialer}
+}
+
+func (b *bed) natsLogin() natsconn.Login {
+	certificate := tls.Certificate{PrivateKey: ed25519.NewKeyFromSeed(b.plant("the key of a NATS certificate"))}
+	return natsconn.Login{TLS: &tls.Config{Certificates: []tls.Certificate{certificate}}}
 }
 
 func (b *bed) transports() []any {
@@ -227,6 +310,7 @@ func (b *bed) transports() []any {
 		Name:    "a",
 		Node:    1,
 		URL:     "nats://app:" + string(b.plant("a transport's NATS password")) + "@" + b.absent(),
+		Login:   b.natsLogin(),
 		Handler: ignore,
 		Logger:  silent,
 	}))(t)
@@ -235,7 +319,7 @@ func (b *bed) transports() []any {
 	key := identity.Of([32]byte(b.plant("a member's private key")))
 	cfg := gossip.Config{Origin: gossip.Origin(key.Origin()), Key: key}
 	return []any{
-		members, nats, &key, &cfg, gossip.New(cfg, 0, 0),
+		members, nats, b.natsLogin().New(), &key, &cfg, gossip.New(cfg, 0, 0),
 		must(transport.NewSealer([32]byte(b.plant("a sealer's key")), "shop"))(t),
 		must(transport.NewRing("shop", [][32]byte{[32]byte(b.plant("a ring's key"))}))(t),
 	}

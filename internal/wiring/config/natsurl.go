@@ -28,26 +28,20 @@ func parseNATSURLs(list string) (string, error) {
 	if strings.Contains(list, "@") {
 		want += "; percent-encode special characters in a password"
 	}
-	var urls []string
-	for _, part := range settingtext.Split(list) {
-		hasLogin := strings.Contains(part, "@")
-		if !strings.Contains(part, "://") {
-			if hasLogin && len(urls) > 0 && !strings.Contains(urls[len(urls)-1], "@") {
-				return "", errors.New(want) // The comma may be part of a password, whose start would become a host.
-			}
-			part = "nats://" + part
-		}
-		u, err := url.Parse(part)
-		if err != nil || !slices.Contains([]string{"nats", "tls", "ws", "wss"}, u.Scheme) || !address(withPort(u), false) ||
-			strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") || strings.HasSuffix(u.Host, ":") && u.Path != "" {
-			return "", errors.New(want)
-		}
-		urls = append(urls, part)
-	}
-	if urls == nil {
+
+	texts := settingtext.Split(list)
+	urls, err := natsconn.ParseURLs(texts)
+	lacksAddress := func(u *url.URL) bool { return !address(withPort(u), false) }
+	if err != nil || len(urls) == 0 || slices.ContainsFunc(urls, lacksAddress) {
 		return "", errors.New(want)
 	}
-	return strings.Join(urls, ","), nil
+
+	for i, text := range texts {
+		if !strings.Contains(text, "://") {
+			texts[i] = "nats://" + text
+		}
+	}
+	return strings.Join(texts, ","), nil
 }
 
 // withPort returns the URL's host:port, with NATS's usual port if it has none.
