@@ -37,7 +37,8 @@ func TestThiefRefreshesAtANodeThatLags(t *testing.T) {
 	check(err)
 	defer verifier.Close()
 	sessions, err := issuer.New(issuer.Config{
-		Issuer: trusted.Issuer, Audience: trusted.Audience, Keys: keys, Checker: lagging, Revoker: lagging, Now: clock.Now,
+		Issuer: trusted.Issuer, Audience: trusted.Audience, Keys: keys,
+		Checker: lagging, Revoker: lagging, Now: clock.Now,
 	})
 	check(err)
 

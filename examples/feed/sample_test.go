@@ -51,7 +51,8 @@ func TestSampleRefusesWhileItIsCutOff(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	out, err := exec.CommandContext(t.Context(), python, "-B", "-c", runSample, keyFile, serve(t, node)).CombinedOutput()
+	sample := exec.CommandContext(t.Context(), python, "-B", "-c", runSample, keyFile, serve(t, node))
+	out, err := sample.CombinedOutput()
 	if want := "503\n200\n503\n"; err != nil || string(out) != want {
 		t.Errorf("the sample answers %q (%v), want %q", out, err, want)
 	}

@@ -22,7 +22,8 @@ import (
 // earlier login, and of a new login.
 func TestThiefAgainstTheDjangoPage(t *testing.T) {
 	const python = "/usr/bin/python3" // where Debian's packages are
-	if out, err := exec.Command(python, "-c", "import requests, rest_framework_simplejwt").CombinedOutput(); err != nil {
+	probe := exec.Command(python, "-c", "import requests, rest_framework_simplejwt")
+	if out, err := probe.CombinedOutput(); err != nil {
 		t.Skipf("%s lacks Simple JWT or requests: %v\n%.200s", python, err, out)
 	}
 	check := func(err error) {

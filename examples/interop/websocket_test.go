@@ -28,7 +28,7 @@ func TestWebSocketBackends(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			env := append(os.Environ(), "NODE_PATH=/usr/share/nodejs")
+			env := append(os.Environ(), "NODE_PATH=/usr/share/nodejs", "ORIGINS=https://a.example,https://app.example")
 			probe := exec.Command(c.program, append(c.args, c.library)...)
 			probe.Env = env
 			if out, err := probe.CombinedOutput(); err != nil {
@@ -39,7 +39,7 @@ func TestWebSocketBackends(t *testing.T) {
 				_, port, _ := net.SplitHostPort(addr)
 				file := map[string]string{"Node.js": "server.js", "Python": "server.py"}[name]
 				backend := exec.CommandContext(t.Context(), c.program, "../websocket/"+file)
-				backend.Env = append(env, "PORT="+port, "NODES="+nodes, "ORIGINS=https://admin.example,https://app.example")
+				backend.Env = append(env, "PORT="+port, "NODES="+nodes)
 				backend.Stderr = os.Stderr
 				if err := backend.Start(); err != nil {
 					t.Fatal(err)

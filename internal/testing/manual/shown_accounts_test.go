@@ -40,7 +40,8 @@ func loginOfGuardPage(users Users, writeToken func(http.ResponseWriter, jwt.MapC
 		case err != nil:
 			http.Error(w, "the password cannot be checked; log in later", http.StatusServiceUnavailable)
 		default:
-			writeToken(w, jwt.MapClaims{"sub": user, "sid": rand.Text(), "iat": now, "auth_time": now, "exp": now + 600})
+			claims := jwt.MapClaims{"sub": user, "sid": rand.Text(), "iat": now, "auth_time": now, "exp": now + 600}
+			writeToken(w, claims)
 		}
 	}
 	return logIn
