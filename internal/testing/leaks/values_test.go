@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/tls"
+	"database/sql"
+	"database/sql/driver"
 	"encoding/hex"
 	"log/slog"
 	"net"
@@ -26,6 +28,7 @@ import (
 	"rescind/guard/followguard"
 	"rescind/guard/gossipguard"
 	"rescind/guard/sessions"
+	"rescind/guard/sqlguard"
 	"rescind/httpapi"
 	"rescind/httpapi/access"
 	"rescind/httpapi/ssf"
@@ -35,6 +38,7 @@ import (
 	"rescind/internal/network/natsconn"
 	"rescind/internal/testing/leaks"
 	"rescind/internal/testing/proc"
+	"rescind/internal/testing/sqlmodel"
 	"rescind/rescindtest"
 	"rescind/token"
 	"rescind/token/issuer"
@@ -80,7 +84,7 @@ func (b *bed) noteToken(purpose, raw string) string {
 // closedValues returns pointers to values that keep their secrets in unexported fields. Each value has been stopped, so
 // that a copy races with nothing.
 func (b *bed) closedValues() []any {
-	values := slices.Concat(b.guards(), b.nodes(), b.tokens(), b.feed(), b.transports(), b.events())
+	values := slices.Concat(b.guards(), b.replicaWithDatabase(), b.nodes(), b.tokens(), b.feed(), b.transports(), b.events())
 	for i, v := range values {
 		if value := reflect.ValueOf(v); value.Kind() != reflect.Pointer { // An interface may hold a struct.
 			pointer := reflect.New(value.Type())
@@ -144,6 +148,25 @@ func (b *bed) guards() (values []any) {
 	vouched := g.Verifier().Vouch(guard.DefaultIssuer, own)
 	return append(values, g, g.Node(), g.Verifier(), new(g.Verifier().ForRefresh()), manager,
 		verified, (*token.Inspected)(verified), &explanation, &vouched, must(vouched.Verify())(t))
+}
+
+// loginConnector keeps a password by value, as the connector of sql.Open keeps its DSN.
+type loginConnector struct {
+	driver.Connector
+	password string
+}
+
+func (b *bed) replicaWithDatabase() []any {
+	t := b.t
+	model := new(sqlmodel.Database).Connect(t).DB.Driver().(driver.Connector)
+	db := sql.OpenDB(loginConnector{Connector: model, password: b.text("the database's password")})
+	defer db.Close()
+
+	cfg := guard.Config{Secret: b.plant("a replica's signing secret"), Lifetime: time.Hour, DB: db, Logger: silent}
+	cfg.Getenv = func(string) string { return "" }
+	g := must(sqlguard.Open(t.Context(), cfg))(t)
+	defer g.Close()
+	return []any{g, g.Node(), g.Verifier()}
 }
 
 func (b *bed) nodes() []any {
