@@ -64,9 +64,11 @@ func (m *memoryMembership) wasFrozen(now time.Duration) bool {
 	return now-m.runningAt > frozenAfter && !m.core.readiness.isFirstNode()
 }
 
-// needsFastHeartbeats reports whether this node is cut off from the majority, or has yet to catch up with it.
+// needsFastHeartbeats reports whether this node is cut off from the majority, or has yet to catch up with it. It is also
+// true if this node refuses stale checks beside a replica that does not, whose slow heartbeats are too slow for that.
 func (m *memoryMembership) needsFastHeartbeats() bool {
-	return !m.decisions.Majority || m.absentAt != 0
+	dependsOnEveryPeer := m.conditions.RejectStale && !m.decisions.AcksByMajority
+	return !m.decisions.Majority || m.absentAt != 0 || dependsOnEveryPeer
 }
 
 // trackRejoin updates m.absentAt. No peer's bound covers the logouts of replicas that came and went while this node was

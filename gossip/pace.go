@@ -21,6 +21,11 @@ const (
 	// stays below RelaxedStaleness.
 	slowProofWithin = 7500 * time.Millisecond
 
+	// watchfulProofWithin replaces slowProofWithin while missing echoes would make this node refuse checks: in an outage
+	// of the database, and in memory with Conditions.RejectStale. It leaves time to notice a silent peer, or to lose an
+	// echo, before the bound reaches RelaxedStaleness.
+	watchfulProofWithin = 3 * time.Second
+
 	// overdueAfter is how late a slow heartbeat or its echo may be before it counts as missing.
 	overdueAfter = 4 * HeartbeatEvery
 
@@ -90,7 +95,7 @@ func (p *pace) needsFastEchoesFrom(q *peer) bool {
 	}
 
 	boundAge := q.liveness.lastSeen() - q.bound.asOf
-	return !q.bound.proven || boundAge >= slowProofWithin+overdueAfter
+	return !q.bound.proven || boundAge >= p.proofWithin()+overdueAfter
 }
 
 // mayBeSlow reports whether this node is patient, and no peer asks it for fast heartbeats.
@@ -176,15 +181,21 @@ func (p *pace) slowInterval() time.Duration {
 	}
 	interval := time.Duration(members) * intervalPerMember
 
+	if !p.isInMemory() && p.core.outageSince == 0 { // The shared log bounds the staleness.
+		return min(interval, wire.MaxSlowdown)
+	}
+
 	// A new bound takes one interval for this node's heartbeat, and then a full rotation of the peer's version vector.
 	intervalsPerBound := time.Duration(1 + p.rotation())
-	switch {
-	case p.isInMemory():
-		return min(interval, slowProofWithin/intervalsPerBound)
-	case p.core.outageSince != 0:
-		return min(interval, outageProofWithin/intervalsPerBound)
+	return min(interval, p.proofWithin()/intervalsPerBound)
+}
+
+// proofWithin returns how long an exchange of slow heartbeats may take.
+func (p *pace) proofWithin() time.Duration {
+	if m, isInMemory := p.core.membership.(*memoryMembership); isInMemory && !m.conditions.RejectStale {
+		return slowProofWithin
 	}
-	return min(interval, wire.MaxSlowdown) // The shared log bounds the staleness.
+	return watchfulProofWithin
 }
 
 // rotation returns how many periodic heartbeats it takes to carry the whole version vector.

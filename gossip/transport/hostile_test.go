@@ -112,6 +112,23 @@ func TestSaidToBeGone(t *testing.T) {
 	fixtures.Eventually(t, "its true end", func() bool { return a.roster.find(2) == nil })
 }
 
+// A member that has died may be behind a partition, and refuses checks there until it is found again.
+func TestADeadMemberIsCheckedOften(t *testing.T) {
+	t.Parallel()
+	a := startGossip(t, 1, nil)
+	b := startGossip(t, 2, nil, a.Addr())
+	awaitMembers(t, 1, a, b)
+	addr := a.roster.find(2).addr
+	for state, want := range map[PeerState]bool{PeerDead: true, PeerLeft: false} {
+		gone := &member{addr: addr, peer: Peer{Node: 3, State: state}} // Another member answers at its address.
+		gone.checkAt.Store(time.Now().Add(time.Hour).UnixNano())
+		a.checkMember(t.Context(), gone)
+		if isDueSoon := gone.checkAt.Load() <= time.Now().Add(deadEvery).UnixNano(); isDueSoon != want {
+			t.Errorf("a member in the state %v is checked again soon: %v, want %v", state, isDueSoon, want)
+		}
+	}
+}
+
 // A dead process is not revived because its successor answers at the same address.
 func TestRestartedIsNotBack(t *testing.T) {
 	r, now := newRoster(), time.Unix(1000, 0)

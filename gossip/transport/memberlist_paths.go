@@ -33,6 +33,7 @@ const (
 	pathPause       = 150 * time.Millisecond // pause between those datagrams
 	pathEvery       = 30 * time.Second       // interval between checks of a member
 	pathBadEvery    = 5 * time.Second        // interval while a path to the member is blocked
+	deadEvery       = 2 * time.Second        // interval between the starts of checks of a member that has died
 	firstCheckDelay = time.Second            // delay before checking a member that reportedly left or died
 	maxChecks       = 4                      // maximum number of concurrent checks
 	// pathEveryPerMember lengthens pathEvery for MemberlistConfig.SparseChecks.

@@ -105,6 +105,7 @@ const blockedChecks = 2
 
 func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	wasAlive := slices.Contains(m.roster.reachable(), to)
+	began := time.Now()
 	path, err := m.checkPath(ctx, to.addr.String())
 	if ctx.Err() != nil || m.closing.Load() || wasAlive != slices.Contains(m.roster.reachable(), to) {
 		return // One side has left during the check, so the result is out of date.
@@ -117,12 +118,7 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	there := path.TCPOut && path.Node == to.peer.Node
 	switch {
 	case !wasAlive:
-		self := to.peer.Node == m.cfg.Node // The entry may be this node at a previous address.
-		if there && !self && m.roster.revive(to, time.Now()) {
-			m.log.Warn("gossip: a member that others consider dead is reachable",
-				"member", to.peer.Name, "address", path.Address)
-			m.changedSoon()
-		}
+		m.followUpGone(ctx, to, there, began)
 		return
 	case to.revived && !there:
 		m.lost(m.roster.gone(to.node.Name, time.Now()), PeerDead)
@@ -147,6 +143,34 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	}
 	if path.TCPIn || path.UDPIn {
 		m.unreached.Store(nil)
+	}
+}
+
+// followUpGone takes the result of a check of a member that was reported gone. The check began at the given time.
+//
+// A member that has died may only be behind a partition, where it refuses checks until gossip reaches it again. So it
+// is checked often, unless a database makes up for gossip. Joining it then also introduces the other members of both
+// sides to each other.
+func (m *Memberlist) followUpGone(ctx context.Context, to *member, isThere bool, began time.Time) {
+	if isSelf := to.peer.Node == m.cfg.Node; isSelf { // The entry may be this node at a previous address.
+		return
+	}
+	mayBeCutOff := m.roster.hasDied(to) && fleet.Of(m) == nil
+	if mayBeCutOff {
+		to.checkAt.Store(began.Add(deadEvery).UnixNano())
+	}
+	if !isThere || !m.roster.revive(to, time.Now()) {
+		return
+	}
+
+	m.log.Warn("gossip: a member that others consider dead is reachable",
+		"member", to.peer.Name, "address", to.addr.String())
+	m.changedSoon()
+	if !mayBeCutOff {
+		return
+	}
+	if err := m.contact(ctx, to.addr); err != nil && ctx.Err() == nil {
+		m.counters.fail(err)
 	}
 }
 

@@ -56,6 +56,13 @@ func (r *roster) reportedGone() (reportedGone []*member) {
 	return reportedGone
 }
 
+// hasDied reports whether m is gone, and has not announced that it leaves.
+func (r *roster) hasDied(m *member) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return m.peer.State == PeerDead
+}
+
 // isReplaced reports whether another live process has the same node ID or the same address as m.
 func (r *roster) isReplaced(m *member) bool {
 	return slices.ContainsFunc(r.reachable(), m.overlaps)

@@ -172,6 +172,9 @@ func (n *Node) AcceptLoss(ctx context.Context) error {
 
 // SetMembers implements [rescind/cluster.Node.SetMembers].
 func (n *Node) SetMembers(ctx context.Context, names []string) error {
+	if err := gossip.CheckMembers(sorted(names)); err != nil {
+		return fmt.Errorf("cluster: change the members: %w", err)
+	}
 	changed := n.cfg
 	changed.Members = sorted(names)
 	if err := changed.checkMembers(); err != nil {

@@ -95,7 +95,8 @@ func TestWhichReplicasALogoutWaitsFor(t *testing.T) {
 	}{
 		"a slow replica":       {peer: gossip.Member{Alive: true, Synced: true}, wantDelayed: 3},
 		"an unreachable one":   {peer: gossip.Member{Synced: true}, wantDelayed: 3},
-		"one without the list": {peer: gossip.Member{Alive: true}},
+		"one without the list": {peer: gossip.Member{Alive: true, InMemory: true}},
+		"a starting disk":      {peer: gossip.Member{Alive: true}, wantDelayed: 3},
 		"one that has stopped": {peer: gossip.Member{Synced: true, Left: true}},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"time"
 
+	"rescind"
 	"rescind/gossip"
 )
 
@@ -32,7 +33,8 @@ func (m *memoryBackend) keepFresh(limit, length time.Duration) {
 // counts as alive for longer after a slow heartbeat.
 func (m *memoryBackend) needsTightBound() bool {
 	p := m.state.currentPolicy()
-	byPolicy := !p.ServeStale || p.MaxStaleness < gossip.RelaxedStaleness || dependsOnMembers(p.Ack)
+	countsLiveReplicas := p.Ack == rescind.AckAll || p.Ack == rescind.AckMajority && p.ServeStale
+	byPolicy := p.RejectStale || p.MaxStaleness < gossip.RelaxedStaleness || countsLiveReplicas
 	return byPolicy || steady() < time.Duration(m.tightUntil.Load())
 }
 

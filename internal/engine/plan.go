@@ -104,8 +104,7 @@ const (
 	//
 	// A logout always waits until the limit if a replica has neither gossip nor NATS. It also does so while the table may
 	// lack a lease holder. That lasts for 4 s, or 20 s among 40 or more replicas, after this node has noticed one of these
-	// signs: its own row is missing, rows are lost, the database's clock has jumped, or an older parent has announced its
-	// followers in a row.
+	// signs: its own row is missing, rows are lost, or the database's clock has jumped.
 	registeredReplicas parties = 1 << iota
 
 	// leaseHolders are this node's own followers. The wait ends when each has acknowledged the record, or its lease has
@@ -163,15 +162,18 @@ func planWrite(mode writeMode, level ackLevel, kind writeKind) writePlan {
 		return plan
 	}
 
-	// A call with rescind.AckLocal may be one of several, of which only the last waits. No other level, and no policy,
-	// shortens a logout's wait for every member.
 	asksForLocal := level.isNamed && level.ack == rescind.AckLocal
-	callAsksForLocal := asksForLocal && level.isOfCall
-	if kind == logoutWrite && !callAsksForLocal || kind == refreshWrite && !level.isNamed && !rule.hasDisks {
-		plan.awaits |= everyMember
-	}
 	if kind == logoutWrite && !asksForLocal {
 		plan.awaits |= rule.logoutAwaits
+	}
+
+	// A call with rescind.AckLocal may be one of several, of which only the last waits. No other level, and no policy,
+	// shortens a logout's wait for every member.
+	callAsksForLocal := asksForLocal && level.isOfCall
+	awaitsAsLogout := kind == logoutWrite && !callAsksForLocal
+	awaitsAsRefresh := kind == refreshWrite && !level.isNamed && !rule.hasDisks
+	if awaitsAsLogout || awaitsAsRefresh {
+		plan.awaits |= everyMember
 	}
 	plan.isUrgent = plan.awaits.has(everyMember) || !rule.asksSample
 	return plan

@@ -15,14 +15,16 @@ var (
 	allWriteKinds  = []writeKind{logoutWrite, refreshWrite, importWrite, urgentUseWrite, localWrite, announcementWrite}
 
 	defaultLevels = []ackLevel{{ack: rescind.AckLocal}, {ack: 1}, {ack: rescind.AckMajority}}
-	namedLocal    = []ackLevel{{ack: rescind.AckLocal, isNamed: true}}
+	policyLocal   = []ackLevel{{ack: rescind.AckLocal, isNamed: true}}
+	callLocal     = []ackLevel{{ack: rescind.AckLocal, isNamed: true, isOfCall: true}}
 	namedOthers   = []ackLevel{
 		{ack: 1, isNamed: true},
 		{ack: 2, isNamed: true},
+		{ack: 2, isNamed: true, isOfCall: true},
 		{ack: rescind.AckMajority, isNamed: true},
 		{ack: rescind.AckAll, isNamed: true},
 	}
-	namedLevels = slices.Concat(namedLocal, namedOthers)
+	namedLevels = slices.Concat(policyLocal, callLocal, namedOthers)
 	allLevels   = slices.Concat(defaultLevels, namedLevels)
 )
 
@@ -42,19 +44,20 @@ func planRows() []planRow {
 		parent = registeredReplicas | leaseHolders | ownReadiness | returningFollowers
 	)
 	withoutDatabase := []writeMode{modeDisks, modeNamedDisks, modeSharedLog, modeMemory}
-	withOtherStore := []writeMode{modeDisks, modeNamedDisks, modeSharedLog}
+	withDisks := []writeMode{modeDisks, modeNamedDisks}
+	withoutDisks := []writeMode{modeSharedLog, modeDatabase, modeParent, modeMemory}
 	memory, database, asParent := []writeMode{modeMemory}, []writeMode{modeDatabase}, []writeMode{modeParent}
+	usualLevels := slices.Concat(defaultLevels, namedOthers)
 	return []planRow{
-		{kind: logoutWrite, modes: withoutDatabase, levels: defaultLevels, awaits: plain, isUrgent: true},
-		{kind: logoutWrite, modes: database, levels: defaultLevels, awaits: registeredReplicas | plain, isUrgent: true},
-		{kind: logoutWrite, modes: asParent, levels: defaultLevels, awaits: parent | plain, isUrgent: true},
-		{kind: logoutWrite, modes: withOtherStore, levels: namedOthers, awaits: ackQuorum, isUrgent: true},
-		{kind: logoutWrite, modes: database, levels: namedOthers, awaits: registeredReplicas | ackQuorum, isUrgent: true},
-		{kind: logoutWrite, modes: asParent, levels: namedOthers, awaits: parent | ackQuorum, isUrgent: true},
-		{kind: logoutWrite, modes: modesWithStore, levels: namedLocal, awaits: ackQuorum, isUrgent: true},
-		{kind: logoutWrite, modes: memory, levels: namedLevels, awaits: ackQuorum},
+		{kind: logoutWrite, modes: withoutDatabase, levels: usualLevels, awaits: plain, isUrgent: true},
+		{kind: logoutWrite, modes: database, levels: usualLevels, awaits: registeredReplicas | plain, isUrgent: true},
+		{kind: logoutWrite, modes: asParent, levels: usualLevels, awaits: parent | plain, isUrgent: true},
+		{kind: logoutWrite, modes: allWriteModes, levels: policyLocal, awaits: plain, isUrgent: true},
+		{kind: logoutWrite, modes: modesWithStore, levels: callLocal, awaits: ackQuorum, isUrgent: true},
+		{kind: logoutWrite, modes: memory, levels: callLocal, awaits: ackQuorum},
 
-		{kind: refreshWrite, modes: allWriteModes, levels: defaultLevels, awaits: plain, isUrgent: true},
+		{kind: refreshWrite, modes: withoutDisks, levels: defaultLevels, awaits: plain, isUrgent: true},
+		{kind: refreshWrite, modes: withDisks, levels: defaultLevels, awaits: ackQuorum, isUrgent: true},
 		{kind: refreshWrite, modes: modesWithStore, levels: namedLevels, awaits: ackQuorum, isUrgent: true},
 		{kind: refreshWrite, modes: memory, levels: namedLevels, awaits: ackQuorum},
 
@@ -149,19 +152,22 @@ func TestTheCallOrThePolicyNamesALevel(t *testing.T) {
 
 func testTheCallOrThePolicyNamesALevel(t *testing.T) {
 	n := openReplica(t, Config{})
-	waitsForReplicas := func(ack rescind.Ack) bool { return n.writer.plan(ack, logoutWrite).awaits.has(everyMember) }
-	if !waitsForReplicas(rescind.AckDefault) {
-		t.Error("a plain logout does not wait for every replica")
+	awaitsAll := func(ack rescind.Ack, kind writeKind) bool { return n.writer.plan(ack, kind).awaits.has(everyMember) }
+	if !awaitsAll(rescind.AckDefault, refreshWrite) {
+		t.Error("a plain refresh does not wait for every replica")
 	}
-	if waitsForReplicas(1) {
-		t.Error("a logout with an ack level waits for every replica")
+	if awaitsAll(1, refreshWrite) || awaitsAll(rescind.AckLocal, logoutWrite) {
+		t.Error("the level of a call does not count")
 	}
 
-	if err := n.SetPolicy(Policy{Ack: 1}); err != nil {
+	if err := n.SetPolicy(Policy{Ack: rescind.AckLocal}); err != nil {
 		t.Fatal(err)
 	}
-	if waitsForReplicas(rescind.AckDefault) {
-		t.Error("a logout waits for every replica although the policy names an ack level")
+	if awaitsAll(rescind.AckDefault, refreshWrite) {
+		t.Error("a refresh waits for every replica although the policy names an ack level")
+	}
+	if !awaitsAll(rescind.AckDefault, logoutWrite) {
+		t.Error("the policy shortens a logout's wait for every replica")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
+	"rescind/gossip"
 	"rescind/internal/lease"
 	"rescind/internal/rules"
 	"rescind/internal/storage/sqllog"
@@ -66,7 +67,7 @@ func TestHowLongAWriteWaitsWithADatabase(t *testing.T) {
 		"the write of a refresh": {fleet: oneIsCutOff, purpose: rules.ForRefresh},
 		"a level that is not met": {
 			fleet: oneIsCutOff, ack: rescind.AckAll,
-			want: sqllog.FreshFor + ackTimeout, wantErr: rescind.ErrUnconfirmed, isEnforced: true,
+			want: sqllog.FreshFor + gossip.UrgentFor + ackTimeout, wantErr: rescind.ErrUnconfirmed, isEnforced: true,
 		},
 		"a level that is not met by a deadline": {
 			fleet: oneIsCutOff, ack: rescind.AckAll, deadline: 2 * ackTimeout,

@@ -25,6 +25,7 @@ func testSetPolicy(t *testing.T) {
 	}
 	set := func(p Policy) {
 		t.Helper()
+		p.ServeStale = true // The cluster is open.
 		if err := n.SetPolicy(p); err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +68,7 @@ func testSetPolicy(t *testing.T) {
 	r.nats.Shutdown()
 	set(Policy{RefuseIsolated: true, ForgetAfter: time.Second})
 	fixtures.Eventually(t, "refused in isolation", func() bool { return errors.Is(revoke("4"), rescind.ErrIsolated) })
-	set(Policy{})
+	set(Policy{Ack: rescind.AckLocal})
 	if err := revoke("4"); err != nil {
 		t.Errorf("in isolation that does not matter: %v", err)
 	}

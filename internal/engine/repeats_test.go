@@ -207,17 +207,17 @@ func TestARepeatIsUnconfirmedWhileTheOtherRecordsOfItsLogoutAre(t *testing.T) {
 	t.Parallel()
 	for store, change := range map[string]func(*Config){"memory": inMemory, "disk": func(*Config) {}} {
 		runInVirtualTime(t, store, func(t *testing.T) {
-			r := newRigWith(t, 2, true, false, change)
+			r := newRigWith(t, 3, true, false, change)
 			n := r.nodes[0]
 			before, main := lastingLogoutOf("before", time.Now()), lastingLogoutOf("main", time.Now())
 			must(n.Revoke(t.Context(), main, 1))
 
-			cutOff(r.nodes[1], true)
+			cutOff(n, true)
 			if _, err := nodeapi.Store(t.Context(), n, 1, main, before); !errors.Is(err, rescind.ErrUnconfirmed) {
-				t.Errorf("while the peer lacks a record: %v, want ErrUnconfirmed", err)
+				t.Errorf("while the peers lack a record: %v, want ErrUnconfirmed", err)
 			}
 
-			cutOff(r.nodes[1], false)
+			cutOff(n, false)
 			must(nodeapi.Store(t.Context(), n, 1, main, before))
 			r.wantRefusedAtOnce(tokenOf("before"))
 		})

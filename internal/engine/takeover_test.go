@@ -201,7 +201,12 @@ func TestStoreThatMissedTheReplicasTakesTheirStartTime(t *testing.T) {
 	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
 		replica := openReplica(t, Config{Name: "replica", Gossip: joining()})
 		h := makeHistory(t, replica)
-		a := startNode(t, member("a"))
+
+		// On JetStream, the bridge meets this member too, and would share its mistake if it had already caught up. With
+		// ServeStale, the member is ready before that.
+		early := member("a")
+		early.ServeStale = true
+		a := startNode(t, early)
 		fixtures.Eventually(t, "ready", a.life.isReady)
 		h.check(t, startNode(t, patient(member("bridge", replica.GossipAddr()))))
 		startNode(t, member("second bridge", replica.GossipAddr(), a.GossipAddr()))

@@ -12,7 +12,7 @@ type Origin = wire.Origin
 
 // Conditions are the facts about a replica that only the caller of the replication core knows.
 type Conditions struct {
-	RejectStale bool        // Checks fail while the replica is stale.
+	RejectStale bool        // Checks fail while the replica is stale, as under every policy but serve.
 	Ack         rescind.Ack // The level for logouts that name none.
 	NATSServer  uint32      // A hash of the ID of the replica's NATS server, or 0.
 	NATSDown    bool        // The connection to NATS is known to be down, whatever the last survey showed.
