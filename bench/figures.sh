@@ -22,7 +22,7 @@ beside_redis="$five --systems gossip,redis,database --database next --rounds 5 -
 other_stores="$five --systems nats,mariadb,database --database logout --rounds 1 --duration 3s --idle 1s"
 runs="\
 sample-window.txt       propagation --quick
-replicas-next.json      replicas --systems gossip,nats,both,ack1,redis,database --database next --next 200 --idle 2s \
+replicas-next.json      replicas --systems gossip,nats,both,redis,database --database next --next 200 --idle 2s \
                           --rounds 0 $no_failures
 network-0.json          replicas --round-trip 0 $beside_redis
 network-2.json          replicas --round-trip 2ms $beside_redis

@@ -76,7 +76,9 @@ func TestNATSOfTheProgram(t *testing.T) {
 	defer conn.Close()
 	var nodes []*Node
 	for name, c := range map[string]*NATS{"a": {Conn: conn}, "b": {URL: "tls://secret@" + s.Addr().String(), TLS: trust}} {
-		n, err := Start(Config{Name: name, DataDir: t.TempDir(), NATS: c, Logger: slog.New(slog.DiscardHandler)})
+		n, err := Start(Config{
+			Name: name, DataDir: t.TempDir(), NATS: c, ServeStale: true, Logger: slog.New(slog.DiscardHandler),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -109,3 +109,36 @@ func TestAnUnknownReplicaWakesALargeFleetOnlyIfItStaysUnknown(t *testing.T) {
 	}
 	t.Error("the replica never asks for the heartbeats of a member with another store")
 }
+
+func TestAnOutageResumesOnlyTheReplicasOwnHeartbeats(t *testing.T) {
+	m := newFleetMember()
+	m.tick()
+	m.SetOutage(m.now - time.Second)
+	m.Tick(m.now, m.wallClock())
+	sent := m.Ready(m.now).Send
+	if len(sent) != 1 {
+		t.Fatalf("the replica sends %d messages, want one heartbeat", len(sent))
+	}
+	b := sent[0].Message.Body.(*Heartbeat)
+	if length, _ := wire.OutageOf(b); length != time.Second || wire.PurposeOf(b) != wire.ForOthers {
+		t.Errorf("the heartbeat reports an outage of %v, and has the purpose %v", length, wire.PurposeOf(b))
+	}
+
+	m.SetOutage(0)
+	if sent, _ := m.tick(); len(sent) > 0 {
+		t.Errorf("after the outage, the replica sends the heartbeats %v", sent)
+	}
+}
+
+// Such a heartbeat may be a replay, or may have been on its way for any time.
+func TestAnOutageWithoutAnEchoIsNoAnswer(t *testing.T) {
+	m := newFleetMember()
+	m.SetOutage(m.now - time.Second)
+	m.tick()
+	b := &Heartbeat{N: 1, Name: "peer", Synced: true, Clock: m.wallClock()}
+	wire.SetOutage(b, time.Second, true)
+	m.Step(m.now, Message{From: knownReplica, Epoch: 1, Clock: m.wallClock(), Body: b})
+	if m.peers.get(knownReplica) == nil || m.OutageOf(knownReplica) != (OutageReport{}) {
+		t.Errorf("the peer is unknown, or has the report %+v", m.OutageOf(knownReplica))
+	}
+}

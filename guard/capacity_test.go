@@ -21,11 +21,11 @@ func logOutInALoop(t *testing.T, g *guard.Guard, user, claim string, run int) st
 	t.Helper()
 	for i := 0; ; i++ {
 		raw := mint(claims{"sub": user, claim: fmt.Sprint(user, run, i)})
-		if got := call(g.Logout, patiently, raw); got.Code != 200 {
+		if got := call(g.Logout, "/", raw); got.Code != 200 {
 			want(t, got, 429, "log out everywhere")
 			return raw
 		}
-		want(t, call(g.Logout, patiently, raw), 200, "") // A repeat is free.
+		want(t, call(g.Logout, "/", raw), 200, "") // A repeat is free.
 	}
 }
 
@@ -65,7 +65,7 @@ func TestUserMethodsWorkOnAFullList(t *testing.T) {
 	guards := []*guard.Guard{newGuard(t, member, guard.Config{}), newGuard(t, following, guard.Config{})}
 	logOutInALoop(t, guards[1], "eve", "sid", 0)
 	for user := range member.FreeCapacity() {
-		want(t, call(guards[0].Logout, patiently, mint(claims{"sub": user})), 200, "")
+		want(t, call(guards[0].Logout, "/", mint(claims{"sub": user})), 200, "")
 	}
 	for i, g := range guards {
 		ada, bob := fmt.Sprint("ada", i), fmt.Sprint("bob", i)

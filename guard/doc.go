@@ -43,6 +43,7 @@
 //	accept such a token once, as for a reset link    UseOnce
 //
 //	serve a readiness probe                          Ready
+//	serve a load balancer's probe                    ReadyFresh
 //	reach the list of revocations                    Node
 //	print the guard without its secrets              String
 //	do the same for %#v                              GoString

@@ -87,9 +87,6 @@ func withGuard(t *testing.T, cfg guard.Config, test func(*testing.T, *guard.Guar
 	})
 }
 
-// patiently is the target of a logout that real nodes confirm in real time. A busy machine can exceed the default wait.
-const patiently = "/?timeout=1m"
-
 func call(handler http.HandlerFunc, target, raw string) *httptest.ResponseRecorder {
 	r, w := httptest.NewRequest(http.MethodPost, target, nil), httptest.NewRecorder()
 	if raw != "" {
@@ -375,6 +372,20 @@ func TestReady(t *testing.T) {
 	want(t, call(g.Ready, "/", ""), 200, "ready")
 	wantErr(t, g.Close(), nil)
 	want(t, call(g.Ready, "/", ""), 503, "")
+}
+
+func TestReadyFreshAlsoFailsWhileChecksAreRefused(t *testing.T) {
+	node := rescindtest.NewNode(time.Now)
+	g := newGuard(t, node, guard.Config{})
+	want(t, call(g.ReadyFresh, "/", ""), 200, "ready")
+
+	node.SetTrouble(rescindtest.Trouble{Stale: true})
+	want(t, call(me(g), "/", mint(claims{"sub": "ada"})), 503, "out of touch")
+	want(t, call(g.ReadyFresh, "/", ""), 503, "out of touch")
+	want(t, call(g.Ready, "/", ""), 200, "ready")
+
+	node.SetTrouble(rescindtest.Trouble{NotReady: true})
+	want(t, call(g.ReadyFresh, "/", ""), 503, "")
 }
 
 func TestBadSettingsNameTheField(t *testing.T) {

@@ -212,7 +212,7 @@ func TestRetryAtAFollowerIsUnconfirmedToo(t *testing.T) {
 	var raw string
 	fixtures.Eventually(t, "a logout gets 202", func() bool { // A slow disk causes 503.
 		raw = mint(claims{"sub": "ada", "sid": rand.Text()})
-		got := call(atMember.Logout, "/?timeout=10ms", raw)
+		got := call(atMember.Logout, "/", raw)
 		if got.Code == 503 {
 			return false
 		}
@@ -220,10 +220,25 @@ func TestRetryAtAFollowerIsUnconfirmedToo(t *testing.T) {
 		return true
 	})
 	fixtures.Eventually(t, "the follower refuses it", func() bool { return call(me(atFollower), "/", raw).Code == 401 })
-	if got := call(atFollower.Logout, "/?timeout=50ms", raw); got.Code != 202 && got.Code != 503 {
+	if got := call(atFollower.Logout, "/", raw); got.Code != 202 && got.Code != 503 {
 		t.Errorf("one disk holds the record, and the retry gets %d %s", got.Code, got.Body)
 	}
-	want(t, call(atFollower.Logout, patiently+"&ack=local", raw), 200, `"confirmed":true`)
+	wantErr(t, node.SetPolicy(follower.Policy{Ack: rescind.AckLocal}), nil)
+	want(t, call(atFollower.Logout, "/", raw), 200, `"confirmed":true`)
+}
+
+func TestAClientCannotWeakenItsLogout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		captureLog(t)
+		g := newGuard(t, openMember(t, engine.Config{DataDir: t.TempDir(), Ack: 1}), guard.Config{})
+		for _, query := range []string{"ack=local", "timeout=true", "ack=%zz"} {
+			for _, logout := range []http.HandlerFunc{g.Logout, g.LogoutEverywhere} {
+				raw := mint(claims{"sub": rand.Text(), "sid": rand.Text()})
+				want(t, call(logout, "/?"+query, raw), 202, "") // The second node that the policy requires does not exist.
+				want(t, call(me(g), "/", raw), 401, "")
+			}
+		}
+	})
 }
 
 func TestUnconfirmedMethodIsAnsweredWith503(t *testing.T) {

@@ -40,7 +40,7 @@ func atEachRole(t *testing.T, test func(*testing.T, guard.Node)) {
 func TestRenamedIssuerKeepsItsRevocations(t *testing.T) {
 	atEachRole(t, func(t *testing.T, node guard.Node) {
 		old, ada := newGuard(t, node, guard.Config{}), mint(claims{"sub": "ada", "iss": "shop"})
-		want(t, call(old.Logout, patiently, ada), 200, "")
+		want(t, call(old.Logout, "/", ada), 200, "")
 		wantErr(t, fixtures.UntilConfirmed(func() error { return old.Suspend(t.Context(), "bob") }), nil)
 
 		renamed := newGuard(t, node, guard.Config{
@@ -57,7 +57,7 @@ func TestLogoutEndsRefreshTokenWithoutUserClaim(t *testing.T) {
 	atEachRole(t, func(t *testing.T, node guard.Node) {
 		g := newGuard(t, node, guard.Config{UserClaim: "uid"})
 		ada, bob := mint(claims{"sub": "ada", "type": "refresh"}), mint(claims{"sub": "bob", "type": "refresh"})
-		want(t, call(g.LogoutEverywhere, patiently, mint(claims{"sub": "ada", "uid": 7})), 200, "")
+		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "ada", "uid": 7})), 200, "")
 		wantErr(t, errOf(g.CheckRefresh(t.Context(), ada)), token.ErrRevoked)
 		wantErr(t, errOf(g.CheckRefresh(t.Context(), bob)), nil)
 		wantErr(t, errOf(g.CheckRefresh(t.Context(), mint(claims{"sub": "ada", "type": "refresh"}))), nil)
@@ -68,7 +68,7 @@ func TestSubjectThatLooksPrefixedEndsOnlyItself(t *testing.T) {
 	atEachRole(t, func(t *testing.T, node guard.Node) {
 		g := newGuard(t, node, guard.Config{Issuer: token.TrustedIssuer{SubjectPrefixClaim: "tenant"}})
 		user, other := mint(claims{"sub": "1", "tenant": "acme"}), mint(claims{"sub": "acme:1", "jti": "other"})
-		want(t, call(g.LogoutEverywhere, patiently, mint(claims{"sub": "acme:1"})), 200, "")
+		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "acme:1"})), 200, "")
 		want(t, call(me(g), "/", other), 401, "revoked")
 		want(t, call(me(g), "/", user), 200, "acme:1")
 	})
@@ -93,7 +93,7 @@ func TestConstantIDEndsOnlyThatToken(t *testing.T) {
 	atEachRole(t, func(t *testing.T, node guard.Node) {
 		here, there := newGuard(t, node, guard.Config{}), newGuard(t, node, guard.Config{})
 		own := mint(claims{"jti": "1", "sub": "ada"})
-		want(t, call(here.Logout, patiently, own), 200, `"ended":"token"`)
+		want(t, call(here.Logout, "/", own), 200, `"ended":"token"`)
 		want(t, call(me(there), "/", own), 401, "revoked")
 		want(t, call(me(there), "/", mint(claims{"jti": "1", "sub": "bob"})), 200, "bob")
 		want(t, call(me(there), "/", mint(claims{"jti": "1", "sub": "ada", "device": 2})), 200, "ada")

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
@@ -69,8 +70,22 @@ func TestReadiness(t *testing.T) {
 	apitest.WantStatus(t, r.Do("GET", "/healthz", "", "", ""), http.StatusOK)
 }
 
-func TestFreshReadiness(t *testing.T) {
+func TestFreshReadinessFailsWhileChecksAreRefused(t *testing.T) {
 	r := apitest.New(t)
+	for _, staleness := range []cluster.Staleness{{Known: true}, {Known: true, Bound: time.Hour}, {}} {
+		r.Node.State.Staleness = staleness
+		r.Node.Verdict = rescind.Valid // With an old bound, the database is down for every replica.
+		apitest.WantStatus(t, r.Do("GET", "/readyz/fresh", "", "", ""), http.StatusOK)
+
+		r.Node.Verdict = rescind.Stale
+		apitest.WantStatus(t, r.Do("GET", "/readyz/fresh", "", "", ""), http.StatusServiceUnavailable)
+		apitest.WantStatus(t, r.Do("GET", "/readyz", "", "", ""), http.StatusOK)
+	}
+}
+
+func TestFreshReadinessOfANodeThatServesStale(t *testing.T) {
+	r := apitest.New(t)
+	r.Node.State.ServesStale = true
 	for staleness, want := range map[cluster.Staleness]int{
 		{Known: true, Bound: 10 * time.Second}: http.StatusOK,
 		{Known: true, Bound: 11 * time.Second}: http.StatusServiceUnavailable,

@@ -180,12 +180,17 @@ func testMembersInMemory(t *testing.T, via entrance) {
 	}
 }
 
+// onlyDisk returns the variables of a member that has a disk, and is the only one although it has a transport.
+func onlyDisk(t *testing.T) []string {
+	return []string{"RESCIND_DATA_DIR=" + t.TempDir(), "RESCIND_NODE_NAME=only", "RESCIND_CLUSTER_MEMBERS=only"}
+}
+
 func TestStoresSurviveATotalRestart(t *testing.T) {
 	t.Parallel()
 	const shortWait = "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms"
 	for name, environ := range map[string][]string{
 		"jetstream": {withKey, natsURL(t, t.TempDir()), "RESCIND_STORE_KIND=jetstream", shortWait},
-		"disk":      {withKey, natsURL(t, ""), "RESCIND_DATA_DIR=" + t.TempDir(), shortWait},
+		"disk":      append(onlyDisk(t), withKey, natsURL(t, ""), shortWait),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

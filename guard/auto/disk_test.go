@@ -45,7 +45,7 @@ func newGuard(t *testing.T, node guard.Node, cfg guard.Config) *guard.Guard {
 // default.
 func expectAnswer(t *testing.T, handler http.HandlerFunc, raw string, status int, text string) {
 	t.Helper()
-	r := httptest.NewRequest(http.MethodPost, "/?timeout=1m", nil)
+	r := httptest.NewRequest(http.MethodPost, "/", nil)
 	r.Header.Set("Authorization", "Bearer "+raw)
 	w := httptest.NewRecorder()
 	handler(w, r)

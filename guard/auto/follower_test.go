@@ -17,6 +17,7 @@ func TestAFollowerSaysWhyItsParentKeepsItWaiting(t *testing.T) {
 		return []string{
 			withKey, "RESCIND_NODE_NAME=" + name, "RESCIND_DATA_DIR=" + t.TempDir(), "RESCIND_GOSSIP_BIND=" + bind,
 			"RESCIND_GOSSIP_JOIN=" + seed, "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms",
+			"RESCIND_CHECKS_ON_STALE=serve", // The cluster is open.
 		}
 	}
 	ofParent, ofPeer := append(member("parent", seed), "RESCIND_FOLLOW_LISTEN="+addr), member("peer", "127.0.0.1:0")

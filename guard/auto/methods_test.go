@@ -36,9 +36,9 @@ func TestMethodsWithEveryStore(t *testing.T) {
 				environ = append(environ, "RESCIND_FOLLOW_LISTEN="+addr, "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms")
 			}
 			environ = append(environ, map[string][]string{
-				"disk": {"RESCIND_DATA_DIR=" + t.TempDir()}, "jetstream": {"RESCIND_STORE_KIND=jetstream"},
-				"strict": {"RESCIND_DATA_DIR=" + t.TempDir(), "RESCIND_ONE_TIME_STRICT=true", "RESCIND_ONE_TIME_REPLICAS=1",
-					"RESCIND_ONE_TIME_DANGEROUSLY_ASSUME_SYNC=true"},
+				"disk": onlyDisk(t), "jetstream": {"RESCIND_STORE_KIND=jetstream"},
+				"strict": append(onlyDisk(t), "RESCIND_ONE_TIME_STRICT=true", "RESCIND_ONE_TIME_REPLICAS=1",
+					"RESCIND_ONE_TIME_DANGEROUSLY_ASSUME_SYNC=true"),
 			}[store]...)
 			a, b := via.start(t, environ...), via.start(t, second...)
 			useMethods(t, "ada", a.Guard, b.Guard)
@@ -89,8 +89,8 @@ func useMethods(t *testing.T, user string, here, there *guard.Guard) {
 func TestUseOnceIsStrictIfTheMemberIs(t *testing.T) {
 	t.Parallel()
 	addr := freeAddr()
-	member := start(t, withKey, natsURL(t, ""), "RESCIND_DATA_DIR="+t.TempDir(), "RESCIND_FOLLOW_LISTEN="+addr,
-		"RESCIND_CLUSTER_JOIN_TIMEOUT=100ms", "RESCIND_ONE_TIME_STRICT=true")
+	member := start(t, append(onlyDisk(t), withKey, natsURL(t, ""), "RESCIND_FOLLOW_LISTEN="+addr,
+		"RESCIND_CLUSTER_JOIN_TIMEOUT=100ms", "RESCIND_ONE_TIME_STRICT=true")...)
 	for _, r := range []*running{member, start(t, withKey, "RESCIND_CLUSTER_FOLLOW="+addr)} {
 		if err := r.UseOnce(t.Context(), issueFor("ada", "link")); token.Status(err) != 503 {
 			t.Errorf("without JetStream, a strict use returns %v", err)

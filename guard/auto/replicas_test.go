@@ -78,7 +78,7 @@ func logOutAtEach(t *testing.T, replicas ...api) {
 			there.expect(t, ended, http.StatusOK)
 		}
 
-		if got := here.status("POST", "/logout?timeout=1m", ended); got/100 != 2 {
+		if got := here.status("POST", "/logout", ended); got/100 != 2 {
 			t.Fatalf("the logout gets %d", got)
 		}
 		here.expect(t, ended, http.StatusUnauthorized)

@@ -89,7 +89,7 @@ func TestSettingsWithoutAParent(t *testing.T) {
 
 	for _, value := range []string{"reject", "strict"} {
 		_, err := tryOpen(t.Context(), followguard.Open, guard.Config{}, none, "CHECKS_ON_STALE="+value)
-		wantError(t, err, "RESCIND_CHECKS_ON_STALE (environment): set it to serve")
+		wantError(t, err, "RESCIND_CHECKS_ON_STALE (environment): remove it")
 	}
 	_, err := tryOpen(t.Context(), followguard.Open, guard.Config{}, none+",login:7947", "FOLLOW_KEY="+key)
 	wantError(t, err, "only as the whole value")

@@ -73,7 +73,7 @@ func logOutBy(t *testing.T, g *guard.Guard, way, raw string) (status int, err er
 
 	handlers := map[string]http.HandlerFunc{"Logout": g.Logout, "LogoutEverywhere": g.LogoutEverywhere}
 	if handler := handlers[way]; handler != nil {
-		request := httptest.NewRequest(http.MethodPost, "/?timeout=1m", nil)
+		request := httptest.NewRequest(http.MethodPost, "/", nil)
 		request.Header.Set("Authorization", "Bearer "+raw)
 		answer := httptest.NewRecorder()
 		handler(answer, request)

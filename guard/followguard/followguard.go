@@ -22,7 +22,7 @@
 //   - optionally RESCIND_CHECKS_ON_STALE, RESCIND_CHECKS_MAX_STALENESS and RESCIND_NODE_NAME
 //
 // On a laptop or in a unit test, set RESCIND_CLUSTER_FOLLOW=none. The guard then needs no parent and no key, and has an
-// empty list of its own, which no other service's logout reaches. RESCIND_CHECKS_ON_STALE must be serve or unset.
+// empty list of its own, which no other service's logout reaches. RESCIND_CHECKS_ON_STALE must not be reject or strict.
 package followguard
 
 import (

@@ -80,7 +80,7 @@ func TestOpenNamesASettingForBothKindsOfUser(t *testing.T) {
 			[]string{"nats.tls-ca-file", "Config.NATS.CAFile", filepath.Join("missing", host)}},
 	} {
 		c.cfg.Key, c.cfg.DataDir, c.cfg.Logger = bytes.Repeat([]byte{0xfb}, 32), t.TempDir(), quiet
-		_, err := testDrivers().Open(t.Context(), c.cfg)
+		_, err := Open(t.Context(), c.cfg)
 		for _, want := range c.want {
 			if !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("the error lacks %q: %v", want, err)

@@ -67,3 +67,28 @@ func logOut(r *Replica, subject string) {
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: "iss", ID: subject}
 	r.Merge(rescind.Record{Digest: r.Digest(key), IssuedBefore: 20, ExpiresAt: 1 << 40}, false)
 }
+
+func TestWhatEachPolicyRefuses(t *testing.T) {
+	var (
+		fresh      = Lag{IsKnown: true, Bound: DefaultMaxStaleness, OutOfTouch: DefaultMaxStaleness}
+		inRollCall = Lag{IsKnown: true, Bound: time.Hour}
+		cutOff     = Lag{IsKnown: true, Bound: time.Hour, OutOfTouch: DefaultMaxStaleness + 1}
+	)
+	for policy, refused := range map[Policy]map[Lag]bool{
+		{}:                                    {cutOff: true},
+		{ServeStale: true}:                    {},
+		{RejectStale: true}:                   {cutOff: true, inRollCall: true, {}: true},
+		{RejectStale: true, ServeStale: true}: {cutOff: true, inRollCall: true, {}: true},
+	} {
+		for _, lag := range []Lag{fresh, inRollCall, cutOff, {}} {
+			r := newReplica(t)
+			r.SetPolicy(policy)
+			r.staleness = func() (time.Duration, bool) { return lag.Bound, lag.IsKnown }
+			r.inTouch = func(limit time.Duration) bool { return lag.OutOfTouch <= limit }
+			isStale := r.Check(&rescind.Token{Issuer: "iss", Subject: "u", IssuedAt: 10}) == rescind.Stale
+			if want := refused[lag]; isStale != want || r.Refuses(lag) != want {
+				t.Errorf("%+v with %+v: stale=%v, Refuses=%v; want %v", policy, lag, isStale, r.Refuses(lag), want)
+			}
+		}
+	}
+}

@@ -28,7 +28,7 @@ func TestRequestsThatPassAfterALogoutAreCounted(t *testing.T) {
 		50:  {noDenylist{}, shared, shared},
 		100: {newSyncMapDenylist(0), newSyncMapDenylist(0), newSyncMapDenylist(0)},
 	} {
-		c := &appClient{signer: signerOfApp(t), logoutPath: "/logout"}
+		c := &appClient{signer: signerOfApp(t)}
 		c.users.Store(int64(want))
 		for _, list := range lists {
 			a, mux := denylistApp(c.signer, list), http.NewServeMux()

@@ -24,7 +24,7 @@ const (
 )
 
 const (
-	quickReplicaSystems = "gossip,nats,both,ack1,floor,redis,redis_replicated"
+	quickReplicaSystems = "gossip,nats,both,floor,redis,redis_replicated"
 	usualReplicaSystems = quickReplicaSystems + "," + databaseKey
 	allReplicaSystems   = usualReplicaSystems + "," + mariaDBKey
 )

@@ -15,7 +15,7 @@ import (
 // StartAPI starts n processes that serve the README's routes and keep their list in memory. It returns their URLs when
 // all are ready. The transport is "gossip", "nats" or "both". The processes stop with f.
 func StartAPI(ctx context.Context, f *fixture.Fixture, transport string, n int) (urls []string, err error) {
-	d, err := inMemory(rescindList, transport != "nats", transport != "gossip")(ctx, f, n)
+	d, err := inMemory(transport != "nats", transport != "gossip")(ctx, f, n)
 	if err != nil {
 		return nil, err
 	}

@@ -103,7 +103,7 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 		start: b.onPostgres(sqlguardList, false), clients: clientsWithoutGossip,
 	}
 	table := replicaSystem{key: "blacklist", name: "blacklist table", start: b.onPostgres(tableList, false)}
-	memory := replicaSystem{key: "memory", name: "Rescind, in memory", start: inMemory(rescindList, true, false)}
+	memory := replicaSystem{key: "memory", name: "Rescind, in memory", start: inMemory(true, false)}
 	atMost := func(n int) int { return min(n, slices.Max(b.sizes)) }
 	for _, trial := range b.databaseTrials {
 		if trial == largeTrial { // Its processes have steps of their own.

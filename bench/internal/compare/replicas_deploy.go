@@ -190,7 +190,7 @@ func (r *rollout) visit(ctx context.Context) error {
 func (r *rollout) logOut(ctx context.Context, addr, raw string) bool {
 	r.logouts.Add(1)
 	began := time.Now()
-	if r.client.mustPass(ctx, []string{addr}, r.client.logoutPath, raw) != nil {
+	if r.client.mustPass(ctx, []string{addr}, "/logout", raw) != nil {
 		r.failed.Add(1)
 		return false
 	}

@@ -118,7 +118,7 @@ func (c *appClient) awaitFleet(ctx context.Context, limit time.Duration) error {
 			if err != nil {
 				return err
 			}
-			status, body, err := c.post(ctx, c.addrs[i], "/logout?ack=all", raw)
+			status, body, err := c.post(ctx, c.addrs[i], "/logout", raw)
 			if err != nil {
 				return err
 			}

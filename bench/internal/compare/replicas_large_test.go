@@ -23,7 +23,7 @@ func largeBench(t *testing.T, flags string) (*replicasBench, error) {
 
 // serveReplicas serves each handler as a replica, and returns their client.
 func serveReplicas(t *testing.T, signer *fixture.Signer, replicas ...http.Handler) *appClient {
-	c := &appClient{signer: signer, logoutPath: "/logout"}
+	c := &appClient{signer: signer}
 	for _, replica := range replicas {
 		server := httptest.NewServer(replica)
 		t.Cleanup(server.Close)

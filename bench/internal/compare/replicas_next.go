@@ -107,7 +107,7 @@ func (d *deployment) serveApp(s replicaSystem) (*appClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &appClient{signer: signer, logoutPath: "/logout" + s.logoutQuery, clients: s.clients}
+	c := &appClient{signer: signer, clients: s.clients}
 	c.http = http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2*busyClients + s.clients}, Timeout: time.Minute}
 	d.f.Defer(c.http.CloseIdleConnections)
 	listArgs, secret := d.nextArgs, hex.EncodeToString(signer.Trust.HS256Secret)
@@ -152,12 +152,11 @@ func (b *replicasBench) measureNext(ctx context.Context, f *fixture.Fixture, pre
 
 // appClient logs users in and out at the replicas of the application.
 type appClient struct {
-	http       http.Client
-	signer     *fixture.Signer
-	addrs      []string
-	logoutPath string
-	clients    int          // how many users log out at once; 0 means 1
-	users      atomic.Int64 // the number of users so far
+	http    http.Client
+	signer  *fixture.Signer
+	addrs   []string
+	clients int          // how many users log out at once; 0 means 1
+	users   atomic.Int64 // the number of users so far
 }
 
 // logIn returns the token of a new user.
@@ -206,7 +205,7 @@ func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string
 		requests[i] = measure.Millis(time.Since(asked))
 
 		others, began := slices.Concat(c.addrs[:at], c.addrs[at+1:]), time.Now()
-		if err := c.mustPass(ctx, c.addrs[at:at+1], c.logoutPath, raw); err != nil {
+		if err := c.mustPass(ctx, c.addrs[at:at+1], "/logout", raw); err != nil {
 			return err
 		}
 		answers[i] = measure.Millis(time.Since(began))

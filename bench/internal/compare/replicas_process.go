@@ -30,7 +30,6 @@ const (
 	floorList      = "floor"            // Its arguments are its own address and those of its peers.
 	redisList      = "redis"            // Its argument is the server's address.
 	replicatedList = "redis-replicated" // Its argument is the primary's address.
-	ackOneList     = "rescind-ack1"     // It is rescindList, but its logouts ask for ack=1.
 	tableList      = "table"            // It is a blacklist table, and its arguments are those of rescindList.
 	insertList     = "insert"           // It is like tableList, but only inserts, and also works with MariaDB.
 	memberlistOnly = "memberlist"       // It holds no list. Its arguments are its own address and its seeds.
@@ -77,9 +76,7 @@ func ServeReplica(ctx context.Context, args []string, _ *report.Result) error {
 func openList(ctx context.Context, f *fixture.Fixture, kind string, args []string) (localList, error) {
 	switch kind {
 	case rescindList:
-		return openNode(ctx, f, args, rescind.AckDefault)
-	case ackOneList:
-		return openNode(ctx, f, args, 1)
+		return openNode(ctx, f, args)
 	case tableList:
 		return openBlacklist(ctx, f, args)
 	case insertList:
@@ -131,12 +128,12 @@ func startNode(ctx context.Context, f *fixture.Fixture, environ []string) (*clus
 	return node, nil
 }
 
-func openNode(ctx context.Context, f *fixture.Fixture, environ []string, ack rescind.Ack) (*embeddedNode, error) {
+func openNode(ctx context.Context, f *fixture.Fixture, environ []string) (*embeddedNode, error) {
 	node, err := startNode(ctx, f, environ)
 	if err != nil {
 		return nil, err
 	}
-	n := &embeddedNode{node: node, ack: ack, count: func() int { return node.Status().Revocations[rescind.ScopeJTI] }}
+	n := &embeddedNode{node: node, count: func() int { return node.Status().Revocations[rescind.ScopeJTI] }}
 	recordArrivals(ctx, f, n, node.Watch, func(e cluster.Event) arrival { return arrival{e.Record.Digest, e.At, e.Lost} })
 	return n, nil
 }

@@ -22,9 +22,8 @@ type replicaSystem struct {
 	isRedis   bool
 	isFloor   bool // A system that is neither Redis nor the floor is Rescind.
 
-	logoutQuery string // what a client appends to the path of a logout
-	clients     int    // how many users log out at once in measureNext; 0 means 1
-	start       startSystem
+	clients int // how many users log out at once in measureNext; 0 means 1
+	start   startSystem
 }
 
 // startSystem starts the servers for the given number of replicas, if the system has any. They stop with f.
@@ -93,15 +92,10 @@ const recommended = "gossip"
 func replicaSystems(r *report.Result) []replicaSystem {
 	const memory = "each replica is a member with store.kind memory and the defaults of auto.Open, so a logout is " +
 		"acknowledged when every replica enforces it; "
-	defaults := func(gossip, nats bool) startSystem { return inMemory(rescindList, gossip, nats) }
 	return []replicaSystem{
-		{key: "gossip", name: "Rescind, gossip", setup: memory + "there is no server", start: defaults(true, false)},
-		{key: "nats", name: "Rescind, NATS", setup: memory + "one NATS server relays", start: defaults(false, true)},
-		{key: "both", name: "Rescind, both", setup: memory + "gossip and NATS both run", start: defaults(true, true)},
-		{
-			key: "ack1", name: "Rescind, gossip, ack=1", logoutQuery: "?ack=1", start: inMemory(ackOneList, true, false),
-			setup: "as with gossip, but a logout is acknowledged when one other replica holds it",
-		},
+		{key: "gossip", name: "Rescind, gossip", setup: memory + "there is no server", start: inMemory(true, false)},
+		{key: "nats", name: "Rescind, NATS", setup: memory + "one NATS server relays", start: inMemory(false, true)},
+		{key: "both", name: "Rescind, both", setup: memory + "gossip and NATS both run", start: inMemory(true, true)},
 		{
 			key: mariaDBKey, name: "Rescind, " + mariaDBOrMySQL(), start: onMariaDB(r),
 			setup: "the replicas gossip, and keep their list in one server that syncs its writes",
@@ -127,11 +121,11 @@ func replicaSystems(r *report.Result) []replicaSystem {
 // gossipSeeds is how many of the first replicas every replica joins.
 const gossipSeeds = 3
 
-func inMemory(list string, gossip, nats bool) startSystem {
+func inMemory(gossip, nats bool) startSystem {
 	return func(ctx context.Context, f *fixture.Fixture, replicas int) (*deployment, error) {
 		d, key := &deployment{f: f}, make([]byte, 32)
 		rand.Read(key)
-		shared := []string{list, "RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key)}
+		shared := []string{rescindList, "RESCIND_CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(key)}
 		if nats {
 			variable, err := d.addNATS(ctx)
 			if err != nil {

@@ -77,7 +77,7 @@ func TestDerivedValues(t *testing.T) {
 		}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := c.get(mustLoad(t, c.args, nil, "")); got != c.want {
+			if got := c.get(mustLoad(t, c.args, []string{openCluster}, "")); got != c.want {
 				t.Errorf("%q, want %q", got, c.want)
 			}
 		})
@@ -141,7 +141,7 @@ func TestIssuersFile(t *testing.T) {
 }
 
 func TestPrint(t *testing.T) {
-	c := mustLoad(t, []string{"--gossip.join=localhost,127.0.0.1:2"}, []string{"RESCIND_LOG_LEVEL=warn"},
+	c := mustLoad(t, []string{"--gossip.join=localhost,127.0.0.1:2"}, []string{"RESCIND_LOG_LEVEL=warn", openCluster},
 		"tokens:\n  leeway: 1m\n  issuers:\n    - {issuer: x, audience: [a, b], logout-audience: rp, events-audience: "+
 			"[e], events-poll-url: 'https://z', events-poll-token-file: f, events-subjects: [s], events-only: true, "+
 			"jwks-file: y, status-lists: https://x/l/, status-jwks-url: https://s/k, accept-unknown-status: true, "+

@@ -6,7 +6,7 @@ func TestOneTimeSettings(t *testing.T) {
 	cfg, err := load([]string{
 		"--one-time.strict=true", "--one-time.buckets=16", "--one-time.replicas=3", "--nats.url=nats://127.0.0.1:4222",
 		"--one-time.on-double-use=end-session",
-	}, nil, "")
+	}, []string{openCluster}, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -133,7 +133,8 @@ func TestProblems(t *testing.T) {
 			want: `gossip.bind is "7946" (--gossip.bind): use host:port or a host, such as 0.0.0.0:7946`,
 		},
 		"no key, gossip": {
-			args: []string{"--gossip.bind", "0.0.0.0:1"}, want: "gossip.bind is \"0.0.0.0:1\" (--gossip.bind): " +
+			args: []string{"--gossip.bind", "0.0.0.0:1"}, environ: []string{openCluster},
+			want: "gossip.bind is \"0.0.0.0:1\" (--gossip.bind): " +
 				"a non-loopback address needs " + needsKey,
 		},
 		"no key, advertise": {
@@ -142,22 +143,24 @@ func TestProblems(t *testing.T) {
 				needsKey,
 		},
 		"no key, join": {
-			args: []string{"--gossip.join", "localhost,dns+peers:1"},
+			args: []string{"--gossip.join", "localhost,dns+peers:1"}, environ: []string{openCluster},
 			want: "gossip.join is \"localhost,dns+peers:1\" (--gossip.join): a non-loopback address needs " +
 				needsKey,
 		},
 		"no key, NATS": {
-			args: []string{"--nats.url", "nats://127.0.0.1,nats://nats"},
+			args: []string{"--nats.url", "nats://127.0.0.1,nats://nats"}, environ: []string{openCluster},
 			want: "nats.url is \"nats://127.0.0.1,nats://nats\" (--nats.url): a non-loopback address needs " +
 				needsKey,
 		},
 		"no key, embedded": {
-			args: []string{"--nats.embedded", ":4222"}, want: "nats.embedded is \":4222\" (--nats.embedded): " +
+			args: []string{"--nats.embedded", ":4222"}, environ: []string{openCluster},
+			want: "nats.embedded is \":4222\" (--nats.embedded): " +
 				"a non-loopback address needs " + needsKey,
 		},
 		"which is embedded": {
-			args: []string{"--nats.embedded", "--nats.url=nats://[::1]:1,nats://[::1]:2"},
-			want: `nats.embedded is "true" (--nats.embedded): use host:port, because nats.url names several servers`,
+			args:    []string{"--nats.embedded", "--nats.url=nats://[::1]:1,nats://[::1]:2"},
+			environ: []string{openCluster},
+			want:    `nats.embedded is "true" (--nats.embedded): use host:port, because nats.url names several servers`,
 		},
 		"two logins": {
 			args: []string{"--nats.creds-file=c", "--nats.user=u", "--nats.password-file=p"},
@@ -192,7 +195,7 @@ func TestProblems(t *testing.T) {
 			want: "config is \"node.yaml\" (--config): use valid YAML: exceeded max depth of 10000",
 		},
 		"several at once": {args: []string{"--log.level=x", "--gossip.bind=10.1.1.1"},
-			environ: []string{"RESCIND_LOG_FORMAT=y"}, file: "http:\n  addr: z\n  port: 1\n",
+			environ: []string{"RESCIND_LOG_FORMAT=y", openCluster}, file: "http:\n  addr: z\n  port: 1\n",
 			want: "http.port (node.yaml:3): there is no such setting; `rescind serve --help` lists them all\n" +
 				"http.addr is \"z\" (node.yaml:2): use host:port, such as 127.0.0.1:8080 or 0.0.0.0:8080\n" +
 				"log.level is \"x\" (--log.level): use debug, info, warn or error\n" +

@@ -131,7 +131,7 @@ func TestNATSURLs(t *testing.T) {
 		"nats:/a":                          "",
 		"4222":                             "",
 	} {
-		c, err := load(nil, []string{withKey, "RESCIND_NATS_URL=" + given}, "")
+		c, err := load(nil, []string{withKey, openCluster, "RESCIND_NATS_URL=" + given}, "")
 		shown, got := bytes.NewBufferString(fmt.Sprint(err)), ""
 		if err == nil {
 			got = c.NATS.URL

@@ -21,7 +21,7 @@ var good = map[string][3]string{
 	"admin.rate":                {"1", "2", "30"},
 	"checks.certificate-header": {"Client-Cert", "X-Cert", "c"},
 	"checks.max-staleness":      {"1ns", "2s", "3s"},
-	"checks.on-stale":           {"reject", "serve", "reject"},
+	"checks.on-stale":           {"reject", "serve", "auto"},
 	"checks.token-cookie":       {"a", "__Host-token", "b.c"},
 	"checks.token-headers":      {"X-Token", "Authorization, X-Token", "Cf-Access-Jwt-Assertion"},
 	"checks.token-query":        {"access_token", "t", "x-y"},
@@ -139,9 +139,17 @@ var needs = map[string][]string{
 	"store.empty-until": {"RESCIND_STORE_KIND=memory"},
 	"store.url":         {"RESCIND_CLUSTER_KEY_FILE=k"},
 	"store.url-file":    {"RESCIND_CLUSTER_KEY_FILE=k"},
-	"cluster.members":   {"RESCIND_NATS_URL=nats://127.0.0.1:1"},
-	"one-time.strict":   {"RESCIND_NATS_URL=nats://127.0.0.1:1"}, "store.kind": {"RESCIND_NATS_URL=nats://127.0.0.1:1"},
+	"cluster.members":   {"RESCIND_NATS_URL=nats://127.0.0.1:1", openCluster},
+	"one-time.strict":   {"RESCIND_NATS_URL=nats://127.0.0.1:1", openCluster},
+	"store.kind":        {"RESCIND_NATS_URL=nats://127.0.0.1:1", openCluster},
+	"gossip.bind":       {openCluster},
+	"gossip.join":       {openCluster},
+	"nats.embedded":     {openCluster},
+	"nats.url":          {openCluster},
 }
+
+// openCluster lets a node with a disk have peers without cluster.members.
+const openCluster = "RESCIND_CHECKS_ON_STALE=serve"
 
 // load reads settings with a file system that holds file as node.yaml and the
 // issuer lists of good. With an empty file no --config is given.

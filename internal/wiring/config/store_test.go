@@ -11,7 +11,7 @@ import (
 
 func TestMemoryStoreDefaults(t *testing.T) {
 	c := mustLoad(t, []string{"--store.kind=memory"}, []string{"RESCIND_DATA_DIR="}, "")
-	if !c.InMemory() || c.StoresOnDisk() || c.Data.Dir != "" || c.Revocations.Ack != 1 ||
+	if !c.InMemory() || c.StoresOnDisk() || c.Data.Dir != "" || c.Revocations.Ack.String() != "majority" ||
 		c.Cluster.ForgetAfter != 30*time.Second {
 		t.Errorf("the settings are %+v", c)
 	}
@@ -55,7 +55,8 @@ func TestMemoryStoreRefuses(t *testing.T) {
 const keyText = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 
 func TestKeyVariable(t *testing.T) {
-	c := mustLoad(t, []string{"--gossip.join=dns+api:7946"}, []string{KeyVariable + `="` + keyText + "\"\r"}, "")
+	environ := []string{KeyVariable + `="` + keyText + "\"\r", openCluster}
+	c := mustLoad(t, []string{"--gossip.join=dns+api:7946"}, environ, "")
 	key, err := c.ClusterKey()
 	if string(key) != "0123456789abcdef0123456789abcdef" || err != nil || c.Gossip.Bind != "0.0.0.0:7946" {
 		t.Errorf("the key is %q (%v), and gossip binds %s", key, err, c.Gossip.Bind)
@@ -108,7 +109,8 @@ func TestReplicaInAContainer(t *testing.T) {
 			t.Errorf("%s: the store is %s, and gossip binds %q", variable, c.Store.Kind, c.Gossip.Bind)
 		}
 	}
-	if c := mustLoad(t, []string{"--gossip.join=dns+api:9000"}, always, ""); c.Gossip.Bind != "0.0.0.0:7946" {
+	c := mustLoad(t, []string{"--gossip.join=dns+api:9000"}, append(always, openCluster), "")
+	if c.Gossip.Bind != "0.0.0.0:7946" {
 		t.Errorf("a server with a disk binds %s", c.Gossip.Bind)
 	}
 }

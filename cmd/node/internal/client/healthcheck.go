@@ -13,7 +13,7 @@ import (
 // HealthcheckCommand returns 'rescind healthcheck'.
 func HealthcheckCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "healthcheck", Short: "Exit with 0 if the node is ready", Args: onlyAddr}
-	fresh := Flags(cmd).Bool("fresh", false, "also fail while the node's staleness exceeds checks.max-staleness")
+	fresh := Flags(cmd).Bool("fresh", false, "also fail while the node is out of touch; see checks.on-stale")
 	flags := addClientFlags(Flags(cmd), httpAddr, adminAddr)
 	flags.isProbe = true
 	cmd.RunE = flags.action(func(c *apiClient, ctx context.Context, _ Env) error {
