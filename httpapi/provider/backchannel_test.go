@@ -209,7 +209,8 @@ func TestBackchannelLogoutOnceInTheCluster(t *testing.T) {
 		}
 		n, err := cluster.Start(cluster.Config{
 			Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
-			Logger: slog.New(slog.DiscardHandler),
+			ServeStale: true, // Two disks are an open cluster.
+			Logger:     slog.New(slog.DiscardHandler),
 		})
 		if err != nil {
 			t.Fatal(err)

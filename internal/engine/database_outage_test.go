@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind"
@@ -318,6 +319,35 @@ func TestAFleetThatIsTooLargeCallsNoRoll(t *testing.T) {
 		wantRefusing(t, n, "a fleet of over 200 replicas")
 		if !n.backend.(*databaseBackend).isQuiet() {
 			t.Error("the replica exchanges heartbeats")
+		}
+	})
+}
+
+// This is what spares a replica that wakes from a long freeze, and whose first read fails on an old connection.
+func TestACheckThatWouldFailOutwaitsABriefFault(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		r := newDatabaseRig(t, 0)
+		n := r.add(func(c *Config) { c.Gossip, c.MaxStaleness = nil, 500*time.Millisecond })
+		r.settle()
+		r.setFaults(databaseDown)
+		time.AfterFunc(time.Second, func() { r.setFaults(sqlmodel.Faults{}) })
+		wantThroughout(t, 2*time.Second, rescind.Valid, n)
+	})
+}
+
+func TestACheckNeitherAllocatesNorWaitsInAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // The allocations of parallel tests would count too.
+		r := newDatabaseRig(t, 1)
+		job := r.add(withoutGossip)
+		r.settle()
+		r.setFaults(databaseDown)
+		time.Sleep(pastTheLimit)
+		token := tokenOf("good")
+		for _, n := range []*Node{r.nodes[0], job} {
+			allocations := testing.AllocsPerRun(1000, func() { n.Check(token) })
+			if waits := n.Status().Store.CheckWaits; allocations != 0 || waits != 0 {
+				t.Errorf("a check at %s allocates %v times, and %d have waited", n.cfg.Name, allocations, waits)
+			}
 		}
 	})
 }

@@ -59,6 +59,7 @@ func members(t *testing.T, count int) (nodes []*cluster.Node, parents []string) 
 		}
 		if count > 1 {
 			cfg.Gossip = &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds}
+			cfg.ServeStale = true // The cluster is open.
 		}
 		n, err := cluster.Start(cfg)
 		if err != nil {

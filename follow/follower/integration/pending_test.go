@@ -29,6 +29,9 @@ func loneMember(t *testing.T, change func(*cluster.Config)) *cluster.Node {
 	if change != nil {
 		change(&cfg)
 	}
+	if cfg.NATS != nil {
+		cfg.Members = []string{cfg.Name}
+	}
 	n := must(cluster.Open(t.Context(), cfg))
 	t.Cleanup(func() { n.Close() })
 	return n

@@ -116,7 +116,7 @@ func (l *Log) Refusal() error {
 		if f == nil || errors.Is(f.cause, sqldb.ErrReadOnly) {
 			continue
 		}
-		if NeedsOperator(f.cause) || sqldb.IsRefusal(f.cause) {
+		if NeedsOperator(f.cause) || errors.Is(f.cause, sqldb.ErrNoTable) {
 			return f.cause
 		}
 	}
