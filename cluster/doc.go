@@ -40,15 +40,11 @@
 // With [Memory] in place of Config.SQL, only the running replicas hold the list. They find each other through
 // Gossip.Join or NATS.
 //
-// Servers with disks each have their own name and Config.DataDir. The first node of such a cluster looks for a peer for
-// Config.JoinTimeout, which is ten seconds by default.
+// Servers with disks each have their own name and Config.DataDir, and all list the same Config.Members. The first start
+// returns when all of them run, and a later one when a majority does.
 //
 //	a, err := cluster.Open(ctx, cluster.Config{
-//		Name: "a", DataDir: "a", Key: key,
-//		Gossip: &cluster.Gossip{Bind: "127.0.0.1:7001"},
-//	})
-//	b, err := cluster.Open(ctx, cluster.Config{
-//		Name: "b", DataDir: "b", Key: key,
-//		Gossip: &cluster.Gossip{Bind: "127.0.0.1:7002", Join: []string{a.GossipAddr()}},
+//		Name: "a", Members: []string{"a", "b", "c"}, DataDir: "/var/lib/rescind", Key: key,
+//		Gossip: &cluster.Gossip{Bind: "0.0.0.0:7946", Join: []string{"a:7946", "b:7946", "c:7946"}},
 //	})
 package cluster

@@ -112,8 +112,9 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 // LogoutUser ends all tokens of a user, for example after a change of the password. Pass a numeric user in decimal.
 //
 // The claim iat has whole seconds, so a token minted in the second of the logout is refused too. LogoutUser therefore
-// waits until that second is over. Mint the user's next token after it returns. If your tokens' times have
-// milliseconds, set Config.Issuer.IssuedAtPrecision to time.Millisecond, and the wait is only a millisecond.
+// waits until that second is over. Run the user's next login after it returns, with its check of the password. If your
+// tokens' times have milliseconds, set Config.Issuer.IssuedAtPrecision to time.Millisecond, and the wait is only a
+// millisecond.
 //
 // If clocks differ, the wait takes up to 32 seconds. One token that is dated ahead prolongs it for every user.
 //

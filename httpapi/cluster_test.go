@@ -49,7 +49,7 @@ func newCluster(t *testing.T) ([]*apitest.Rig, *netfault.Link) {
 		fixtures.Poll(func() bool { // A busy machine can exceed the timeout of the embedded server's start.
 			node, err = cluster.Start(cluster.Config{
 				Name: fmt.Sprint("n", i), DataDir: t.TempDir(), NATS: nats, VersionWait: 100 * time.Millisecond,
-				Logger: slog.New(slog.DiscardHandler),
+				Members: []string{"n0", "n1", "n2"}, Logger: slog.New(slog.DiscardHandler),
 			})
 			return err == nil
 		})

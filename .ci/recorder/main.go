@@ -101,6 +101,7 @@ func recordMember(store, natsDir string, cfg cluster.Config) []byte {
 	cfg.NATS = &cluster.NATS{URL: url}
 	cfg.OneTime = &cluster.OneTime{DangerouslyAssumeSync: true}
 	cfg.RememberLifetime = true
+	cfg.ServeStale = true // A disk with NATS is an open cluster.
 	node := openMember(cfg)
 	recordList(node, store)
 	return backUpAndClose(node)

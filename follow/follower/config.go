@@ -73,7 +73,8 @@ type Config struct {
 // Policy is a struct of the settings that [Node.SetPolicy] can change:
 //
 //   - MaxStaleness (time.Duration) limits the node's lag. 0 means 10 s. By default, Check returns rescind.Stale once no
-//     parent that is itself in touch has answered for that long; see [rescind/cluster.Config.MaxStaleness].
+//     parent that is itself in touch has answered for that long; see [rescind/cluster.Config.MaxStaleness]. A
+//     member on JetStream may be behind for 5 s more.
 //   - ServeStale (bool) makes Check always answer from the revocations that this node has.
 //   - RejectStale (bool) makes Check return rescind.Stale whenever the staleness bound is unknown or exceeds
 //     MaxStaleness, and so also while the database is down for every replica. It overrides ServeStale.

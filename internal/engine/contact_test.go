@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/replica"
 	"rescind/internal/rules"
 	"rescind/internal/testing/sqlmodel"
 )
@@ -146,8 +147,14 @@ func TestANodeThatCannotReadJetStreamRefusesChecks(t *testing.T) {
 
 		r.nats.Shutdown()
 		wantThroughout(t, pastTheLimit+2*time.Second, rescind.Valid, n)
+		if told := n.feed.heartbeat(); !told.Known || told.Bound-told.Excused > replica.DefaultMaxStaleness {
+			t.Errorf("the node answers checks, but its followers would not: %+v", told)
+		}
 		time.Sleep(rules.MaxStalenessOnJetStream - pastTheLimit - 2*time.Second)
 		wantRefusing(t, n, "cannot read the stream")
+		if told := n.feed.heartbeat(); told.Bound-told.Excused <= replica.DefaultMaxStaleness {
+			t.Errorf("the node refuses checks, but its followers would not: %+v", told)
+		}
 
 		r.serve()
 		time.Sleep(repairedWithin)
@@ -209,4 +216,12 @@ func TestDisksWithPeersNeedMembersOrAPolicy(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Such a node may use NATS only for strict one-time tokens.
+func TestTheOnlyDiskOfAnOpenClusterConfirmsLogouts(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		r := newRig(t, 1, false, true)
+		r.revoke(0, "a", rescind.AckDefault)
+	})
 }

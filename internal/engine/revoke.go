@@ -232,7 +232,14 @@ func (w *writer) plan(ack rescind.Ack, kind writeKind) writePlan {
 		isNamed:  ack != rescind.AckDefault || w.isAckConfigured.Load(),
 		isOfCall: ack != rescind.AckDefault,
 	}
-	return planWrite(w.backend.writeMode(), level, kind)
+
+	// A named majority waits until an open cluster has a second member. The default must also work for a single node.
+	mode := w.backend.writeMode()
+	hasDefaultMajority := mode == modeDisks && !level.isNamed
+	if hasDefaultMajority && w.state.isReady() && len(w.state.ackMembers()) == 0 {
+		level.ack = rescind.AckLocal
+	}
+	return planWrite(mode, level, kind)
 }
 
 // newWaiter returns an ackWaiter, which collects the peers' acknowledgements of one record. The parameter start is the

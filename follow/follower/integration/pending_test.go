@@ -29,7 +29,7 @@ func loneMember(t *testing.T, change func(*cluster.Config)) *cluster.Node {
 	if change != nil {
 		change(&cfg)
 	}
-	if cfg.NATS != nil {
+	if cfg.NATS != nil && cfg.SharedLog == nil {
 		cfg.Members = []string{cfg.Name}
 	}
 	n := must(cluster.Open(t.Context(), cfg))

@@ -76,6 +76,7 @@ func (r *recording) member(cfg cluster.Config) *cluster.Node {
 	if cfg.DataDir == "" && cfg.Memory == nil {
 		cfg.DataDir = r.t.TempDir()
 	}
+	cfg.ServeStale = cfg.DataDir != "" && cfg.NATS != nil // The recorded member belongs to an open cluster.
 	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
 	defer cancel()
 	n, err := cluster.Open(ctx, cfg)

@@ -34,12 +34,8 @@ func (r *reading) derive(c *Config) {
 	r.databaseStore(c)
 	if len(c.Cluster.Members) > 0 && !c.InMemory() && !c.Given("revocations.ack") {
 		c.Revocations.Ack, c.sources["revocations.ack"] = rescind.AckMajority, "from cluster.members"
-	} else if c.hasDiskStore() && c.hasTransport() && !c.Given("revocations.ack") {
-		c.Revocations.Ack, c.sources["revocations.ack"] = rescind.AckMajority, "from store.kind"
 	}
-	if c.Store.Kind == "jetstream" && c.Checks.OnStale == settingtext.AutoStale && !c.Given(settingtext.MaxStaleness.Key) {
-		c.Checks.MaxStaleness, c.sources[settingtext.MaxStaleness.Key] = rules.MaxStalenessOnJetStream, "from store.kind"
-	}
+	c.showStoreDefaults()
 	r.following(c)
 	r.followerAck(c)
 	r.followerWrites(c)
@@ -48,6 +44,18 @@ func (r *reading) derive(c *Config) {
 	r.issuing(c)
 	if !c.HasClusterKey() && r.followKeySetting(c) == "" && !c.InDatabase() {
 		r.onlyLoopback(c)
+	}
+}
+
+// showStoreDefaults sets two values for Print. The node gets zero for a setting that was not given, and applies the same
+// default.
+func (c *Config) showStoreDefaults() {
+	if c.hasDiskStore() && c.hasTransport() && !c.Given("revocations.ack") {
+		c.Revocations.Ack = rescind.AckMajority
+	}
+	isAutoOnJetStream := c.Store.Kind == "jetstream" && c.Checks.OnStale == settingtext.AutoStale
+	if isAutoOnJetStream && !c.Given(settingtext.MaxStaleness.Key) {
+		c.Checks.MaxStaleness = rules.MaxStalenessOnJetStream
 	}
 }
 

@@ -22,11 +22,12 @@ func TestOneTimeSettings(t *testing.T) {
 		"neither":        {"--one-time.strict=yes"},
 		"unknown action": {"--one-time.on-double-use=ignore"},
 	} {
-		if _, err := load(args, nil, ""); err == nil {
+		if _, err := load(args, []string{openCluster}, ""); err == nil {
 			t.Errorf("%s: accepted", name)
 		}
 	}
-	if _, err := load([]string{"--one-time.strict=true", "--nats.embedded=127.0.0.1:0"}, nil, ""); err != nil {
+	alone := []string{"--one-time.strict=true", "--nats.embedded=127.0.0.1:0", "--node.name=a", "--cluster.members=a"}
+	if _, err := load(alone, nil, ""); err != nil {
 		t.Errorf("a node alone: %v", err)
 	}
 }
