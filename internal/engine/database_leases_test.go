@@ -27,6 +27,15 @@ func (r *databaseRig) wantFullWait(duringAppend func()) {
 		return rows
 	}
 
+	// The logout begins between two reads of the log, because a delayed read would hold back an early listing.
+	database := r.nodes[0].backend.(*databaseBackend)
+	_, earlierRead := database.Held()
+	fixtures.Eventually(r.t, "a read", func() bool {
+		_, readAt := database.Held()
+		return readAt > earlierRead
+	})
+	time.Sleep(roundTrips)
+
 	before, began := rowsInLog(), time.Now()
 	r.links[0].SetFaults(sqlmodel.Faults{Delay: slowAppend})
 	var took time.Duration
