@@ -109,9 +109,9 @@
 // n.LogIn() returns a token of a new user, and n.Check(token) returns the node's reply to it. A reply has a Status and
 // a Body, and n.Expect(what, reply, status) stops the test unless the status is right.
 //
-// n.LogOut(token) demands 200. n.TryLogOut(token, query) returns the reply instead; the query is "", or one such as
-// "?timeout=1s". A logout gets 200 once the database or another node has it. Without the database it gets 503, and can
-// be repeated. In memory, it gets 202 if the node reaches no majority.
+// n.LogOut(token) demands 200. n.TryLogOut(token, query) returns the reply instead; the query is "", or for a server
+// one such as "?timeout=1s". A logout gets 200 once the database or a majority has it. Without the database it gets
+// 503, and can be repeated. In memory, it gets 202 if the node reaches no majority.
 //
 // A token is good until its logout begins. It has ended once all nodes must refuse it. With a database, that is when
 // its logout gets 200. Without one, a logout needs time to spread: s.AwaitEnded(token, nodes...) waits until those

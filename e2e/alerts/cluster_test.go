@@ -25,6 +25,7 @@ import (
 // A node with a disk and a transport needs one of these settings.
 var (
 	named = object{"cluster.members": []string{"a", "b", "c"}}
+	lone  = object{"cluster.members": []string{"a"}}
 	open  = object{"checks.on-stale": "serve"}
 )
 
@@ -163,7 +164,7 @@ func otherProtocol(f *fixture) (fault, fix func()) {
 func rogue(f *fixture) (fault, fix func()) {
 	start, stop := insider(f, 1, forgedLeave)
 	a := f.nodes[0]
-	b := f.add("b", open).set(object{"nats.url": a.settings["nats.url"]}).start() // after a restart, a bound takes a peer
+	b := f.add("b", open).set(object{"nats.url": a.settings["nats.url"]}).start() // A bound needs a peer.
 	return start, func() {
 		// The key changes before the rogue stops, to show that this locks it out.
 		a.stop()
@@ -219,7 +220,7 @@ var strict = object{"one-time.strict": true, "one-time.dangerously-assume-sync":
 
 func natsDown(f *fixture) (fault, fix func()) {
 	broker := f.broker("")
-	a, token := f.add("a", open).set(object{"nats.url": broker.url()}).set(strict).start(), f.token()
+	a, token := f.add("a", lone).set(object{"nats.url": broker.url()}).set(strict).start(), f.token()
 	return func() {
 		broker.stop()
 		f.repeat(time.Second, func() { a.consume(token, "strict") })
@@ -229,14 +230,14 @@ func natsDown(f *fixture) (fault, fix func()) {
 func natsTokenChanged(f *fixture) (fault, fix func()) {
 	broker := f.broker("first")
 	f.write("nats.token", "first")
-	f.add("a", open).set(object{"nats.url": broker.url(), "nats.token-file": "nats.token"}).start()
+	f.add("a", lone).set(object{"nats.url": broker.url(), "nats.token-file": "nats.token"}).start()
 	return func() { broker.stop(); broker.start("second") }, func() { f.write("nats.token", "second") }
 }
 
 func flappingBalancer(f *fixture) (fault, fix func()) {
 	broker := f.broker("")
 	balancer := natstest.NewLink(f, broker.addr)
-	a := f.add("a", open).set(object{"nats.url": "nats://" + balancer.Addr()}).start()
+	a := f.add("a", lone).set(object{"nats.url": "nats://" + balancer.Addr()}).start()
 	fault = func() { f.repeat(2*time.Second, func() { balancer.Break(); balancer.Restore() }) }
 	return fault, func() { a.set(object{"nats.url": broker.url()}).restart() }
 }

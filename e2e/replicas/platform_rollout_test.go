@@ -71,7 +71,7 @@ func TestPlatformReplacementWhileDNSLags(t *testing.T) {
 		r.LogInAndOut()
 		token := r.LogIn()
 		token.Begin()
-		r.Expect("logging out everywhere", r.Send("POST /logout-everywhere"+site.Patiently, token.Raw), http.StatusOK)
+		r.Expect("logging out everywhere", r.Send("POST /logout-everywhere", token.Raw), http.StatusOK)
 	})
 }
 

@@ -152,7 +152,7 @@ func (m *mixedFaults) logOutAtEachPod() {
 
 func (m *mixedFaults) logOutAt(r *site.Node) {
 	token := r.LogIn()
-	switch got := r.TryLogOut(token, "?timeout=300ms"); got.Status {
+	switch got := r.TryLogOut(token, ""); got.Status {
 	case http.StatusOK:
 		m.confirmed = append(m.confirmed, token)
 	case http.StatusAccepted, http.StatusServiceUnavailable:

@@ -43,7 +43,7 @@ func (d deployment) logOutAndChangePassword(user string, nodes []*site.Node) {
 
 	// The program has no passwords. A change of password is a logout everywhere, and a login right after it.
 	laptop.Begin()
-	c.Expect("logging out everywhere", c.Send("POST /logout-everywhere"+site.Patiently, laptop.Raw), http.StatusOK)
+	c.Expect("logging out everywhere", c.Send("POST /logout-everywhere", laptop.Raw), http.StatusOK)
 	c.LogInAs(user)
 	d.awaitRefusal(laptop, revoked, nodes...)
 	d.CheckAll(nodes...)

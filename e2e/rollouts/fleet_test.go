@@ -139,7 +139,7 @@ func (f *fleet) variables(store store, s slot) (env []string) {
 	switch store {
 	case following:
 		set("CLUSTER_FOLLOW", strings.Join(f.parentAddrs, ","))
-		return env
+		return append(env, site.ServeStale) // The parents are an open cluster.
 	case inJetStream:
 		set("STORE_KIND", "jetstream")
 		set("NATS_URL", f.natsURL)

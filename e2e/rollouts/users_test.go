@@ -139,7 +139,7 @@ func (u *users) round(f *fleet, random *rand.Rand) {
 func (u *users) logOut(m *member, l login) {
 	l.Begin()
 	defer l.Confirm()
-	got := sendPatiently(m, "POST /logout"+site.Patiently, l.renewedAt(m))
+	got := sendPatiently(m, "POST /logout", l.renewedAt(m))
 	var receipt struct {
 		ExpiresAt time.Time `json:"expires_at"`
 	}
@@ -159,11 +159,11 @@ func (u *users) suspend(m *member, l *login) {
 	}
 }
 
-// sendPatiently repeats a request after 503. On a busy machine, the wait for a peer or the database can time out.
+// sendPatiently repeats a request after 202 or 503. On a busy machine, the wait for a peer or the store can time out.
 func sendPatiently(m *member, route, token string) (got site.Reply) {
 	fixtures.Poll(func() bool {
 		got = m.Send(route, token)
-		return got.Status != http.StatusServiceUnavailable
+		return got.Status != http.StatusAccepted && got.Status != http.StatusServiceUnavailable
 	})
 	return got
 }

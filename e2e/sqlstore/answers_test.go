@@ -34,7 +34,7 @@ func TestGuardsAnswersNameNoReplicaAndNoDatabaseError(t *testing.T) {
 
 		var receipt logout.Receipt
 		fixtures.Eventually(t, "the other replica acknowledges a logout", func() bool {
-			answer := logOutAt("/logout?ack=all", "phone")
+			answer := logOutAt("/logout", "phone")
 			return json.Unmarshal(answer.Body.Bytes(), &receipt) == nil && len(receipt.Acknowledged) > 0
 		})
 		if name := receipt.Acknowledged[0].Node; name != "replica-1" {

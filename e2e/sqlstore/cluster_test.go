@@ -286,7 +286,10 @@ func TestRolloutsBetweenStores(t *testing.T) {
 			return func(c *cluster.Config) { c.Memory = &cluster.Memory{} }
 		},
 		"disk": func(t *testing.T) func(*cluster.Config) {
-			return func(c *cluster.Config) { c.DataDir, c.JoinTimeout = t.TempDir(), time.Second }
+			return func(c *cluster.Config) {
+				c.DataDir, c.JoinTimeout = t.TempDir(), time.Second
+				c.ServeStale = true // Only an open cluster can share its list with another store.
+			}
 		},
 		"jetstream": jetStream,
 	} {

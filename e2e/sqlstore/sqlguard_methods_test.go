@@ -44,6 +44,7 @@ var methodTests = map[string]func(*testing.T, pair){
 	"UntilLogout":      testUntilLogout,
 	"Node":             testNode,
 	"Ready":            testReady,
+	"ReadyFresh":       testReadyFresh,
 	"Close":            testClose,
 	"String":           printTest("%v"),
 	"GoString":         printTest("%#v"),
@@ -316,6 +317,13 @@ func probe(ctx context.Context, g *guard.Guard, c guard.Claims) error {
 }
 
 func testReady(t *testing.T, p pair) { p.expect(t, probe, guard.Claims{}, nil) }
+
+func testReadyFresh(t *testing.T, p pair) {
+	probeFresh := func(ctx context.Context, g *guard.Guard, c guard.Claims) error {
+		return callHandler(ctx, http.HandlerFunc(g.ReadyFresh), c)
+	}
+	p.expect(t, probeFresh, guard.Claims{}, nil)
+}
 
 // A replica that starts later knows the earlier logouts. Closing it leaves its own logouts and the application's pool.
 func testClose(t *testing.T, p pair) {

@@ -10,10 +10,14 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/cmd/node/e2e/internal/judge"
+	"rescind/internal/testing/fixtures"
 )
 
-// Patiently is the query with which a logout waits as long as the programs allow, so that a busy machine causes no 202.
+// Patiently is the query with which a logout waits as long as a server allows, so that a busy machine causes no 202.
 const Patiently = "?timeout=60s"
+
+// guardTimeout is how long a guard waits for other nodes. A guard ignores the query of a logout.
+const guardTimeout = 2 * time.Second
 
 // Sign returns a token with the given claims, which the nodes trust.
 func (s *Site) Sign(claims jwt.MapClaims) string {
@@ -100,10 +104,17 @@ func (n *Node) TryLogOut(token *judge.Token, query string) Reply {
 	return got
 }
 
-// LogOut is like TryLogOut, but stops the test unless the node answers 200.
+// LogOut is like TryLogOut, but stops the test unless the node answers 200. It repeats a logout that has timed out, as
+// a client does.
 func (n *Node) LogOut(token *judge.Token) {
 	n.Site.T.Helper()
-	n.Expect("a logout", n.TryLogOut(token, Patiently), http.StatusOK)
+	var got Reply
+	fixtures.Poll(func() bool {
+		began := time.Now()
+		got = n.TryLogOut(token, Patiently)
+		return got.Status == http.StatusOK || time.Since(began) < guardTimeout
+	})
+	n.Expect("a logout", got, http.StatusOK)
 }
 
 // LogInAndOut logs a new user in and out.
