@@ -48,6 +48,7 @@ func (r *databaseRig) wantFullWait(duringAppend func()) {
 	})
 	fixtures.Eventually(r.t, "the append", func() bool { return rowsInLog() > before })
 	r.links[0].SetFaults(sqlmodel.Faults{})
+	time.Sleep(slowAppend / 2) // An early listing may first wait for the append's connection.
 	duringAppend()
 	if time.Since(began) >= slowAppend {
 		r.t.Error("the fault has come after the answer to the append")
