@@ -52,7 +52,7 @@ var (
 			MaxRevocations: 1000, Reachable: 3,
 		},
 		&Inquiry{Hello{Newest: 3, Oldest: 1, Instance: 1, Name: "pod", Vector: Vector{someHeld}}},
-		&LegacyKey{[32]byte{0: 1, 31: 2}},
+		&LegacyKey{Key: [32]byte{0: 1, 31: 2}},
 		&Outdated{},
 		&Probe{N: 7, Followers: 3, OldBelow: true},
 		&Echo{N: 7, Told: Told{Counters: true}},

@@ -115,7 +115,7 @@ func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 func (p *peer) countsForReplicas(v VectorEntry) bool { return v.Counts && !p.hasStore() }
 
 // standing returns what p has announced for the count. A peer that holds a list but announces no Standing, such as a
-// replica of an earlier release, is treated as a member that is older than all peers with a Standing.
+// node with a store, is treated as a member that is older than all peers with a Standing.
 func (p *peer) standing() wire.Standing {
 	s := p.current.claims.latestHeartbeat().Standing
 	if !s.Counted && p.listStart() != 0 {

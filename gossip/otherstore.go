@@ -5,8 +5,9 @@ import "time"
 // otherStoreFor is how long a node with another kind of store counts as running after its last heartbeat.
 const otherStoreFor = 5 * time.Second
 
-// otherStore keeps a node in memory apart from a node with storage if the two cannot share a list: one of them runs an
-// earlier release, or has static membership, whose majorities would not cover the logouts in memory.
+// otherStore keeps a node in memory apart from a node with storage if the two cannot share a list. Either one of
+// them has static membership, whose majorities would not cover the logouts in memory, or the node in memory has not yet
+// counted its peers.
 type otherStore struct {
 	name    string // the name of the last node that was refused
 	isNamed bool   // that node or this one has static membership
@@ -53,5 +54,5 @@ func (c *Core) OtherStore(now time.Duration) (name string, ok bool) {
 	return c.otherStore.name, c.otherStore.isRecent(now)
 }
 
-// OtherStoreIsNamed reports whether the cause for [Core.OtherStore] is static membership, and not an earlier release.
+// OtherStoreIsNamed reports whether the cause for [Core.OtherStore] is static membership.
 func (c *Core) OtherStoreIsNamed() bool { return c.otherStore.isNamed }

@@ -76,16 +76,12 @@ func (a *asker) ask(now time.Duration, isOverdue map[Origin]bool) {
 	recent := a.recentBatch()
 	request := sync.OnceValue(func() Message { return c.signedHeartbeat(now, wire.AckRequest, nil) })
 
-	// If this node needs heartbeats, an earlier release would take its batch without MACs for a forgery.
-	mayRepeat := !c.quiet.needsAny
 	for _, replica := range slices.Sorted(maps.Keys(isOverdue)) {
 		if a.acknowledgesEveryBatch(replica) {
 			continue
 		}
-		if mayRepeat {
-			c.out.sendTo(replica, recent)
-		}
-		if !mayRepeat || isOverdue[replica] {
+		c.out.sendTo(replica, recent)
+		if isOverdue[replica] {
 			c.out.forward(replica, request())
 		}
 	}

@@ -306,10 +306,9 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 		when: "This node and a peer cannot share a list, because one of the two keeps it in memory and the other " +
 			"has a store.",
 		meaning: "A store that is in use refuses the later start time of a list in memory, which would end every " +
-			"session. With named members, or across releases, even logouts do not cross between the two.",
-		do: "Make other services followers. " +
-			"Upgrade before you change store.kind, and name the members only when no replica in memory is " +
-			"left. See docs/reference/store-changes.md.",
+			"session. With named members, even logouts do not cross between the two.",
+		do: "Make other services followers. Name the members only when no replica in memory is left. " +
+			"See docs/reference/store-changes.md.",
 	},
 }
 

@@ -189,9 +189,6 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 		return because(ReasonOtherStore, "this node and %.80q ignore each other, because named members cannot share a "+
 			"list with replicas in memory: first run the members without cluster.members, then replace the replicas, and "+
 			"set cluster.members only when no replica in memory is left (in Go: cluster.Config.Members)", name)
-	case isRefused:
-		return because(ReasonOtherStore, "this node and %.80q ignore each other, because that node has another kind of "+
-			"store and runs an earlier release: upgrade first, and change the store in a second rollout", name)
 	case t.gate.isRefusing(now):
 		return t.gate.reason()
 	case wait == gossip.WaitsForSettledList && t.gate.isInUse():

@@ -8,6 +8,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/filter"
+	"rescind/follow"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/gossip/transport"
@@ -70,6 +71,9 @@ func (b *bed) openValues() []any {
 		&cluster.Config{Key: key, TransportKeys: keys, TokenSecrets: keys, NATS: &cluster.NATS{URL: natsURL}},
 		&cluster.NATS{URL: natsURL},
 		&follower.Config{Key: b.feedKeys().RelayText()},
+		&follow.LegacyKey{Key: [32]byte(key)},
+		&follow.Reading{LegacyKey: &follow.LegacyKey{Key: [32]byte(key)}},
+		&follow.Ready{LegacyKey: &follow.LegacyKey{Key: [32]byte(key)}},
 		new(b.feedKeys()),
 		&stream.ServerConfig{Keys: b.feedKeys()},
 		&filter.Options{Key: [32]byte(key)},
