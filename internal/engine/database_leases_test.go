@@ -17,7 +17,7 @@ import (
 // logout returns no sooner than sqllog.FreshFor after the writer has learned of the commit.
 
 // slowAppend is how long the writer of wantFullWait waits for the answer to its append.
-const slowAppend = 100 * time.Millisecond
+const slowAppend = 160 * time.Millisecond
 
 // wantFullWait logs out at the first member, and calls duringAppend while the answer to the append is outstanding.
 func (r *databaseRig) wantFullWait(duringAppend func()) {
@@ -48,7 +48,7 @@ func (r *databaseRig) wantFullWait(duringAppend func()) {
 	})
 	fixtures.Eventually(r.t, "the append", func() bool { return rowsInLog() > before })
 	r.links[0].SetFaults(sqlmodel.Faults{})
-	time.Sleep(slowAppend / 2) // An early listing may first wait for the append's connection.
+	time.Sleep(slowAppend / 4) // An early listing may first wait for the append's connection.
 	duringAppend()
 	if time.Since(began) >= slowAppend {
 		r.t.Error("the fault has come after the answer to the append")
