@@ -164,6 +164,7 @@ func TestLogoutsSucceedWhileTheParentShutsDown(t *testing.T) {
 	for _, name := range []string{"m3", "m4"} { // Start the members that the first logout is waiting for.
 		loneMember(t, func(c *cluster.Config) {
 			c.Name, c.Gossip = name, &cluster.Gossip{Bind: "127.0.0.1:0", Join: []string{other.GossipAddr()}}
+			c.ServeStale = true // The cluster is open.
 		})
 	}
 }
