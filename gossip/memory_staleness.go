@@ -64,8 +64,8 @@ func (m *memoryMembership) wasFrozen(now time.Duration) bool {
 	return now-m.runningAt > frozenAfter && !m.core.readiness.isFirstNode()
 }
 
-// needsFastHeartbeats reports whether this node is cut off from the majority, or has yet to catch up with it. It is also
-// true if this node refuses stale checks beside a replica that does not, whose slow heartbeats are too slow for that.
+// needsFastHeartbeats reports whether this node is cut off from the majority, or has yet to catch up with it. It is
+// also true if this node refuses stale checks beside a replica that does not, whose slow heartbeats are too slow.
 func (m *memoryMembership) needsFastHeartbeats() bool {
 	dependsOnEveryPeer := m.conditions.RejectStale && !m.decisions.AcksByMajority
 	return !m.decisions.Majority || m.absentAt != 0 || dependsOnEveryPeer

@@ -121,7 +121,7 @@ func (f *router) table() []route {
 			"transmitter metadata (Shared Signals)", a.writeErrors(a.receivers.GetConfiguration)},
 		{http.MethodGet, "/healthz", byAnyone, "liveness", a.healthz},
 		{http.MethodGet, "/readyz", byAnyone, "readiness, with reasons", a.readyz},
-		{http.MethodGet, "/readyz/fresh", byAnyone, "readiness that also fails while the node is out of touch", a.readyzFresh},
+		{http.MethodGet, "/readyz/fresh", byAnyone, "readiness that also fails while the node is stale", a.readyzFresh},
 		{http.MethodGet, metricsPath, byAnyone, "Prometheus", func(w http.ResponseWriter, r *http.Request) {
 			a.metrics.ServeHTTP(w, r)
 		}},

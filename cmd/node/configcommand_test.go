@@ -72,7 +72,7 @@ func TestConfigCheckReadsEveryFile(t *testing.T) {
 		}
 		args := append([]string{"config", "check", "--data.dir", dir, "--" + s.Key, "gone"}, beside[s.Key]...)
 		if strings.HasPrefix(s.Key, "nats.") {
-			args = append(args, "--nats.url", "nats://127.0.0.1:1")
+			args = append(args, "--nats.url", "nats://127.0.0.1:1", "--node.name=a", "--cluster.members=a")
 		}
 		var out bytes.Buffer
 		if code := run(t.Context(), args, nil, &out, &out); code == client.ExitOK ||
@@ -90,7 +90,10 @@ func TestConfigCheckWarns(t *testing.T) {
 	file := filepath.Join(dir, "node.yaml")
 	put(t, file, "tokens:\n  issuers:\n  - issuer: https://idp.example\n    audience: [api]\n    hs256-secret-file: "+
 		secret+"\n")
-	good := []string{"--config", file, "--gossip.join", "127.0.0.1:1", "--admin.token-file", secret}
+	good := []string{
+		"--config", file, "--gossip.join", "127.0.0.1:1", "--node.name=a", "--cluster.members=a,b,c",
+		"--admin.token-file", secret,
+	}
 	for _, c := range []struct {
 		mode os.FileMode
 		args []string

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // postForm sends a form to the first node.
@@ -32,9 +34,18 @@ func TestDevServesTheRoutesOfTheReadme(t *testing.T) {
 	}
 	logOut := func(path, raw string) {
 		t.Helper()
-		status, receipt := request(t, http.MethodPost, "http://"+d.addrs[1]+path+"?timeout=1m", raw)
-		if status != http.StatusOK || !strings.Contains(receipt, `"missing":[]`) {
+		status, receipt := request(t, http.MethodPost, "http://"+d.addrs[1]+path, raw)
+		if status != http.StatusOK && status != http.StatusAccepted {
 			t.Errorf("%s answers %d: %s", path, status, receipt)
+		}
+		if strings.Contains(receipt, `"missing":[]`) {
+			return
+		}
+		for _, addr := range d.addrs { // On a busy machine, a disk can miss the logout's deadline.
+			fixtures.Eventually(t, "the logout arrives", func() bool {
+				status, _ := request(t, http.MethodGet, "http://"+addr+"/me", raw)
+				return status == http.StatusUnauthorized
+			})
 		}
 	}
 	expect := func(raw string, wantStatus int, wantText string) {

@@ -71,7 +71,7 @@ func TestNoSettingRepeatsASecret(t *testing.T) {
 			args = append(args, "--"+need)
 		}
 		if strings.HasPrefix(s.Key, "nats.") && s.Key != "nats.url" {
-			args = append(args, "--nats.url=nats://127.0.0.1:1")
+			args = append(args, "--nats.url=nats://127.0.0.1:1", "--checks.on-stale=serve")
 		}
 		section, name, _ := strings.Cut(s.Key, ".")
 		for _, secret := range misplacedSecrets {

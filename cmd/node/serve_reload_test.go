@@ -272,7 +272,7 @@ func TestServeKeepsWhatWasGood(t *testing.T) {
 	}
 	s.want(200, "with the old settings", "GET", "/v1/cluster", adminToken, "")
 
-	s.change(good + "gossip: {bind: '127.0.0.1:1'}\nchecks: {max-staleness: 20s}\n")
+	s.change(good + "gossip: {bind: '127.0.0.1:1'}\nchecks: {on-stale: reject, max-staleness: 20s}\n")
 	var view struct {
 		Settings struct {
 			Failing     []string

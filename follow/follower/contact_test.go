@@ -33,6 +33,7 @@ func afterOneEcho(t *testing.T, told follow.Told, policy Policy) *Node {
 
 func TestAFollowerRefusesUnlessItsParentAnswersAndIsInTouch(t *testing.T) {
 	var (
+		serve      = Policy{ServeStale: true}
 		healthy    = follow.Told{Known: true}
 		cutOff     = follow.Told{Known: true, Bound: time.Minute}
 		inRollCall = follow.Told{Known: true, Bound: time.Minute, Excused: time.Minute}
@@ -45,7 +46,7 @@ func TestAFollowerRefusesUnlessItsParentAnswersAndIsInTouch(t *testing.T) {
 	}{
 		"a short silence":         {told: healthy, silence: 9 * time.Second, want: rescind.Valid},
 		"a long silence":          {told: healthy, silence: replica.DefaultMaxStaleness, want: rescind.Stale},
-		"a long silence, serve":   {told: healthy, silence: time.Hour, policy: Policy{ServeStale: true}, want: rescind.Valid},
+		"silence and serve":       {told: healthy, silence: time.Hour, policy: serve, want: rescind.Valid},
 		"a parent out of touch":   {told: cutOff, want: rescind.Stale},
 		"a roll call":             {told: inRollCall, want: rescind.Valid},
 		"a roll call, and reject": {told: inRollCall, policy: Policy{RejectStale: true}, want: rescind.Stale},

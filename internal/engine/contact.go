@@ -32,6 +32,8 @@ func (s *nodeState) isInTouch(limit time.Duration) bool {
 // outOfTouch bridges the moments without a staleness bound, as while a member joins, with the latest known one.
 func (b backendDefaults) outOfTouch(v *view, now time.Duration) time.Duration {
 	switch {
+	case !b.node.state.hasPeers: // The only named member is ready before it has stored that it is a majority.
+		return 0
 	case v.asOfKnown:
 		return b.stalenessOf(v, now)
 	case v.lastKnownAsOf != 0:

@@ -37,7 +37,8 @@ func TestAMemberThatIsCutOffRefusesChecks(t *testing.T) {
 		r.revoke(1, "missed", rescind.AckDefault)
 		wantThroughout(t, pastTheLimit, rescind.Valid, others...)
 		wantRefusing(t, lone, "does not reach enough")
-		if _, err := lone.Revoke(t.Context(), logoutOf("alone"), rescind.AckDefault); !errors.Is(err, rescind.ErrUnconfirmed) {
+		_, err := lone.Revoke(t.Context(), logoutOf("alone"), rescind.AckDefault)
+		if !errors.Is(err, rescind.ErrUnconfirmed) {
 			t.Errorf("a logout without a majority: %v, want ErrUnconfirmed", err)
 		}
 		wantThroughout(t, time.Minute, rescind.Valid, others...)
@@ -178,6 +179,7 @@ func TestTheLogSaysWhenChecksAreRefused(t *testing.T) {
 
 func TestTheDefaultsOfEachStore(t *testing.T) {
 	t.Parallel()
+	open := Config{DataDir: ".", Gossip: joining(), ServeStale: true}
 	stream := Config{SharedLog: &SharedLog{}, NATS: &NATS{URL: "nats://127.0.0.1:1"}}
 	for name, c := range map[string]struct {
 		cfg       Config
@@ -185,7 +187,7 @@ func TestTheDefaultsOfEachStore(t *testing.T) {
 		wantLimit time.Duration
 	}{
 		"one disk":          {Config{DataDir: "."}, rescind.AckLocal, 10 * time.Second},
-		"open disks":        {Config{DataDir: ".", Gossip: joining(), ServeStale: true}, rescind.AckMajority, 10 * time.Second},
+		"open disks":        {open, rescind.AckMajority, 10 * time.Second},
 		"memory":            {Config{Memory: &Memory{}}, rescind.AckMajority, 10 * time.Second},
 		"memory, serve":     {Config{Memory: &Memory{}, ServeStale: true}, 1, 10 * time.Second},
 		"JetStream":         {stream, rescind.AckLocal, 15 * time.Second},
@@ -223,5 +225,12 @@ func TestTheOnlyDiskOfAnOpenClusterConfirmsLogouts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		r := newRig(t, 1, false, true)
 		r.revoke(0, "a", rescind.AckDefault)
+	})
+}
+
+func TestTheOnlyNamedMemberAnswersAsSoonAsItIsReady(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		n := alone(t, func(c *Config) { c.Members = []string{c.Name} })
+		wantThroughout(t, pastTheLimit, rescind.Valid, n)
 	})
 }

@@ -135,8 +135,8 @@ func (c *clockLead) warnIfFar(log *slog.Logger) {
 //
 //	address [ "\x00" | lead in milliseconds, as decimal text ]
 //
-// A replica with neither gossip nor NATS always writes the lead, with a leading zero. Release 0.13 reads the same number
-// from that text, whereas a further field would cost it the lead.
+// A replica with neither gossip nor NATS always writes the lead, with a leading zero. Release 0.13 reads the same
+// number from that text, whereas a further field would cost it the lead.
 type registration struct {
 	address        string
 	lead           time.Duration

@@ -47,8 +47,8 @@ func (r *reading) derive(c *Config) {
 	}
 }
 
-// showStoreDefaults sets two values for Print. The node gets zero for a setting that was not given, and applies the same
-// default.
+// showStoreDefaults sets two values for Print. The node gets zero for a setting that was not given, and applies the
+// same default.
 func (c *Config) showStoreDefaults() {
 	if c.hasDiskStore() && c.hasTransport() && !c.Given("revocations.ack") {
 		c.Revocations.Ack = rescind.AckMajority

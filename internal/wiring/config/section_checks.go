@@ -67,8 +67,8 @@ func (r *reading) strictChecks(c *Config) {
 	mayGetLeases := c.InDatabase() || len(c.Follow.Parents) > 0
 	isStoreKnown := r.parsed("store.kind") && r.parsed("cluster.follow")
 	if c.Checks.OnStale == settingtext.StrictChecks && isStoreKnown && !mayGetLeases {
-		r.refuse(settingtext.OnStale.Key, "use auto or reject, or keep the list in a database: strict needs leases, which only "+
-			"a database gives")
+		r.refuse(settingtext.OnStale.Key, "use auto or reject, or keep the list in a database: strict needs leases, "+
+			"which only a database gives")
 	}
 }
 
