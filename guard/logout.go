@@ -65,7 +65,7 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 		TrustedOrigins: g.origins,
 		Everywhere:     everywhere,
 
-		// All parameters are the application's. With ack or timeout, a client could weaken its logout.
+		// The guard ignores every query parameter. With ack or timeout, a client could weaken its logout.
 		Ignores: func(string) bool { return true },
 	}
 	logout.AlsoClear(&route, host.Of(g).ClearCookies)
@@ -184,7 +184,7 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 
 // hasSeenOnlyUnnamedUsers reports whether the guard has seen users' tokens, and none had the claim with the user.
 func (g *Guard) hasSeenOnlyUnnamedUsers() bool {
-	// The application says that its users have sub, so other tokens are no users'.
+	// The application says that its users have sub, so a token without sub belongs to no user.
 	if g.issuer.Get().SubjectClaim == "sub" {
 		return false
 	}

@@ -10,8 +10,8 @@
 //
 // The guard keeps a copy of the login service's list in memory. After a logout, a ban or a role change has returned
 // there, the next request gets 401 here. In return, such a call waits until this guard has the logout, and a check may
-// wait up to 1.1 s when the login service becomes unreachable. A guard that is cut off logs that, and keeps answering
-// from its copy.
+// wait up to 1.1 s when the login service becomes unreachable. A guard that is cut off logs that, answers from its
+// copy for up to 10 s, and then answers 503.
 // docs/library/followers.md describes the set-up.
 //
 // The guard is the one that [rescind/guard/auto] opens with the same variables, in a much smaller program. Open reads

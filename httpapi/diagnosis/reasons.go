@@ -184,8 +184,8 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 	engine.ReasonNoParent: {
 		severity: Critical,
 		when:     "This follower reaches no parent.",
-		meaning: "This follower keeps serving the revocations that it has, but receives no new ones. It forwards its " +
-			"own revocations to the members later.",
+		meaning: "This follower receives no new revocations. Unless checks.on-stale is serve, its checks get 503 after " +
+			"checks.max-staleness. It forwards its own revocations to the members later.",
 		do: "Check cluster.follow, the members' follow.listen and the firewall between them, and that the follower's " +
 			"key belongs to this cluster.",
 	},
@@ -306,7 +306,7 @@ var reasonAdvice = map[engine.ReasonKind]advice{
 		when: "This node and a peer cannot share a list, because one of the two keeps it in memory and the other " +
 			"has a store.",
 		meaning: "A store that is in use refuses the later start time of a list in memory, which would end every " +
-			"session. With named members, even logouts do not cross between the two.",
+			"session. With named members, the two do not even exchange logouts.",
 		do: "Make other services followers. Name the members only when no replica in memory is left. " +
 			"See docs/reference/store-changes.md.",
 	},

@@ -56,7 +56,7 @@ func CheckReceivers(list []Receiver) error {
 
 // outlet is a receiver together with its queue.
 type outlet struct {
-	*Receiver // Its URL may hold a key, and fmt follows no second pointer.
+	*Receiver // This pointer hides a key in the receiver's URL, because fmt follows only one level of pointers.
 
 	digest    []byte // of its token; nil: none
 	queue     *queue

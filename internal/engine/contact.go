@@ -7,8 +7,8 @@ import (
 	"rescind/internal/replica"
 )
 
-// By default, a node refuses checks once it has been out of touch for Policy.MaxStaleness. Its backend says what that
-// means, in the method outOfTouch:
+// By default, a node refuses checks once it has been out of touch for Policy.MaxStaleness. Each backend measures that
+// time in its method outOfTouch. A node is in touch under these conditions:
 //
 //	database        The node reads the database, or no replica can; see rollCall.
 //	JetStream       The node reads the stream.

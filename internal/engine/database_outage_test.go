@@ -94,7 +94,7 @@ func TestReplicasThatLoseTheDatabaseAloneRefuseChecks(t *testing.T) {
 			}
 			cutOff(r.nodes[0], c.losesPeer)
 			time.Sleep(pastTheLimit)
-			wantRefusing(t, r.nodes[0], "may have used it since")
+			wantRefusing(t, r.nodes[0], "has not confirmed the outage")
 			wantThroughout(t, time.Minute, rescind.Stale, r.nodes[:c.replicas]...)
 			wantThroughout(t, time.Second, rescind.Valid, r.nodes[2])
 
@@ -239,7 +239,7 @@ func TestAReplicaWithOnlyNATSIsCalled(t *testing.T) {
 		time.Sleep(time.Minute) // The members forget each other.
 		r.links[0].SetFaults(databaseDown)
 		time.Sleep(pastTheLimit)
-		wantRefusing(t, r.nodes[0], "may have used it since")
+		wantRefusing(t, r.nodes[0], "has not confirmed the outage")
 	})
 }
 
@@ -291,7 +291,7 @@ func TestALargeFleetCallsTheRoll(t *testing.T) {
 
 		r.links[0].SetFaults(databaseDown)
 		time.Sleep(pastTheLimit)
-		wantRefusing(t, r.nodes[0], "may have used it since")
+		wantRefusing(t, r.nodes[0], "has not confirmed the outage")
 		if !r.nodes[1].backend.(*databaseBackend).isQuiet() {
 			t.Error("one replica's outage makes the others exchange heartbeats")
 		}

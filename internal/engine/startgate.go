@@ -38,8 +38,8 @@ type startGate struct {
 const refusalLasts = 3 * time.Second
 
 // observe takes the members that a starting node knows. An empty disk that joins running members is not a new store,
-// because they would copy its start time. It may still take the time that they have taken, as when several replicas get
-// disks at once.
+// because they would copy its start time. The node may still accept the start time that those members have accepted,
+// as when several replicas get disks at once.
 func (g *startGate) observe(members []gossip.Member) {
 	for _, m := range members {
 		if servesFromStore := m.Alive && m.Synced && !m.InMemory; servesFromStore {

@@ -99,11 +99,11 @@ func (m Member) Conflicts() []Conflict {
 			fmt.Sprintf("Config.Members names %d nodes and there is neither Gossip nor NATS to reach them", len(m.Members))},
 		{isOpenWithDisks && m.DefaultOnStale, "cluster.members",
 			"list all nodes with disks, even if this is the only one: without that list, a node with gossip or NATS cannot " +
-				"tell whether it is cut off. To keep an open cluster, set checks.on-stale to serve, with which such a node " +
-				"accepts logged-out tokens, or to reject, with which all nodes answer 503 while one is unreachable",
+				"tell whether it is cut off. To keep an open cluster, set checks.on-stale to serve (a node that is cut off " +
+				"then accepts logged-out tokens) or to reject (all nodes then answer 503 while one is unreachable)",
 			"Config.DataDir with Gossip or NATS needs Config.Members, without which a node cannot tell whether it is cut " +
-				"off; to keep an open cluster, set ServeStale, with which such a node accepts logged-out tokens, or " +
-				"RejectStale, with which all nodes refuse checks while one is unreachable"},
+				"off; to keep an open cluster, set ServeStale (a node that is cut off then accepts logged-out tokens) or " +
+				"RejectStale (all nodes then refuse checks while one is unreachable)"},
 
 		{m.StrictOneTime && !m.NATS, "one-time.strict", shareBuckets,
 			"Config.OneTime needs Config.NATS: strict one-time tokens are decided by a NATS server that all nodes share"},

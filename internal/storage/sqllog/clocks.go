@@ -135,8 +135,8 @@ func (c *clockLead) warnIfFar(log *slog.Logger) {
 //
 //	address [ "\x00" | lead in milliseconds, as decimal text ]
 //
-// A replica with neither gossip nor NATS always writes the lead, with a leading zero. Release 0.13 reads the same
-// number from that text, whereas a further field would cost it the lead.
+// A replica with neither gossip nor NATS says so by an extra "0" before the number, even if the number is 0. Release
+// 0.13 parses the same number from that text, but could not parse it if another field followed.
 type registration struct {
 	address        string
 	lead           time.Duration

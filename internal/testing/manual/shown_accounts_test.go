@@ -32,7 +32,7 @@ type loginFunc func(w http.ResponseWriter, r *http.Request, name, password strin
 
 func loginOfGuardPage(users Users, writeToken func(http.ResponseWriter, jwt.MapClaims)) loginFunc {
 	logIn := func(w http.ResponseWriter, r *http.Request, name, password string) {
-		now := time.Now().Unix() // Take the time before you read the password, so that a change during the check wins.
+		now := time.Now().Unix() // Take the time first, so that a password change during the check ends this login.
 		user, err := users.Authenticate(r.Context(), name, password)
 		switch {
 		case errors.Is(err, ErrWrongPassword):
@@ -50,7 +50,7 @@ func loginOfGuardPage(users Users, writeToken func(http.ResponseWriter, jwt.MapC
 func loginOfSessionsPage(users Users, s *sessions.Manager) loginFunc {
 	logIn := func(w http.ResponseWriter, r *http.Request, name, password string) {
 		options := sessions.From(r)          // Behind a proxy, also set options.IP.
-		options.AuthenticatedAt = time.Now() // Take the time first, so that a password change during the check wins.
+		options.AuthenticatedAt = time.Now() // Take the time first, so that a password change meanwhile ends this login.
 		user, err := users.Authenticate(r.Context(), name, password)
 		switch {
 		case errors.Is(err, ErrWrongPassword):

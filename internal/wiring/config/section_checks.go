@@ -32,7 +32,7 @@ func checkRows(c *Config) []setting {
 				"checks.max-staleness, unless the database is down for every replica), serve (answer from local data, which "+
 				"may accept a revoked token), reject (answer 503 whenever the staleness exceeds checks.max-staleness), or "+
 				"strict (also answer 503 whenever the node has no lease, which needs a database here or at the parent); "+
-				"disks with gossip or NATS need cluster.members for auto", live, auto),
+				"under auto, a node with a disk and gossip or NATS needs cluster.members", live, auto),
 		sharedRow(settingtext.MaxStaleness, &c.Checks.MaxStaleness, settingtext.Short,
 			"how far the node may lag behind the cluster before it counts as stale; with store.kind jetstream and "+
 				"checks.on-stale auto, the default is 15s", live, auto),
