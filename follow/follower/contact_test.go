@@ -62,6 +62,27 @@ func TestAFollowerRefusesUnlessItsParentAnswersAndIsInTouch(t *testing.T) {
 	}
 }
 
+// A follower that wakes from a freeze gets its first lease before its first echo.
+func TestALeaseKeepsAFollowerInTouch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := afterOneEcho(t, follow.Told{Known: true}, Policy{})
+		n.leases = newLeaseReceiver(Config{Leases: true})
+		n.leases.SetOffered(true)
+		defer n.leases.SetOffered(false)
+		good := rescind.Token{Issuer: "iss", ID: "good"}
+
+		time.Sleep(time.Minute)
+		if got := n.Check(good); got != rescind.Stale {
+			t.Errorf("without a lease, the verdict is %v", got)
+		}
+
+		n.leases.Prove(replica.SteadyClock() + time.Second)
+		if got := n.Check(good); got != rescind.Valid {
+			t.Errorf("with a lease, the verdict is %v", got)
+		}
+	})
+}
+
 func TestARelayPassesAnExcuseOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := afterOneEcho(t, follow.Told{Known: true, Bound: time.Minute, Excused: time.Minute}, Policy{})

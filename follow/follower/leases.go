@@ -61,7 +61,12 @@ func (n *Node) isInTouch(limit time.Duration) bool {
 		n.leases.AwaitFrom(arrived.Steady)
 	}
 	outOfTouch, known := n.linkState.Load().contact.Staleness(arrived)
-	return known && outOfTouch <= limit && n.KnowsTime()
+	if known && outOfTouch <= limit {
+		return n.KnowsTime()
+	}
+
+	// After a freeze, the first lease precedes the echo that renews the contact.
+	return n.leases != nil && n.leases.AwaitLease(arrived.Steady) && n.KnowsTime()
 }
 
 // awaitLease is replica.Config.Leased. A lease is worthless while the parent's logouts do not apply here.

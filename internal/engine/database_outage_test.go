@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip"
 	"rescind/internal/fleet"
 	"rescind/internal/replica"
 	"rescind/internal/testing/sqlmodel"
@@ -207,6 +208,25 @@ func TestABriefRefusalDoesNotStopTheRollCall(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		r.setFaults(databaseDown)
 		wantThroughout(t, 2*pastTheLimit, rescind.Valid, r.nodes...)
+	})
+}
+
+// A platform may freeze the only replica, and start another one that confirms logouts.
+func TestALoneReplicaThatWasFrozenMustReadAgain(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		r := newDatabaseRig(t, 1)
+		n := r.nodes[0]
+		r.setFaults(sqlmodel.Faults{IsSilent: true}) // The first read after the freeze hangs on an old connection.
+		freeze := func(*gossip.Core) error { time.Sleep(35 * time.Second); return nil }
+		if err := n.loop.do(t.Context(), freeze); err != nil {
+			t.Fatal(err)
+		}
+		wantThroughout(t, pastTheLimit, rescind.Stale, n)
+		wantRefusing(t, n, "it was frozen")
+
+		r.setFaults(sqlmodel.Faults{})
+		time.Sleep(pastTheLimit)
+		wantThroughout(t, time.Second, rescind.Valid, n)
 	})
 }
 
