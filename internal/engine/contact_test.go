@@ -228,6 +228,23 @@ func TestTheOnlyDiskOfAnOpenClusterConfirmsLogouts(t *testing.T) {
 	})
 }
 
+func TestAnOpenClusterNeedsAMajorityOfItsMembersAndNotOfItsSeeds(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		r := newRigWith(t, 3, true, false, func(c *Config) {
+			c.Bootstrap = c.Name == "n0"
+			for range 6 {
+				c.Gossip.Join = append(c.Gossip.Join, freeAddr(t))
+			}
+		})
+		cutOff(r.nodes[2], true)
+		r.revoke(1, "two of three", rescind.AckDefault)
+		_, err := r.nodes[2].Revoke(t.Context(), logoutOf("one of three"), rescind.AckDefault)
+		if !errors.Is(err, rescind.ErrUnconfirmed) {
+			t.Errorf("a logout without a majority: %v, want ErrUnconfirmed", err)
+		}
+	})
+}
+
 func TestTheOnlyNamedMemberAnswersAsSoonAsItIsReady(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		n := alone(t, func(c *Config) { c.Members = []string{c.Name} })

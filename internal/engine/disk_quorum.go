@@ -64,6 +64,21 @@ func (m openDisks) hasEnoughDisks(w *ackWaiter) bool {
 	return w.level == rescind.AckAll || disks >= (others+1)/2
 }
 
+// majorityOfKnownDisks is the default level of a ready node in an open cluster. A named rescind.AckMajority also waits
+// for a first peer, and for half of the seeds. The default must work for a single node too, and with spare seeds.
+func (s *nodeState) majorityOfKnownDisks() rescind.Ack {
+	others := 0
+	for _, m := range s.members() {
+		if s.backend.counts(m) && !m.InMemory {
+			others++
+		}
+	}
+	if others == 0 {
+		return rescind.AckLocal
+	}
+	return rescind.Ack((others + 1) / 2)
+}
+
 // majorityOfSeeds returns how many peers form a majority together with this node, assuming that the cluster has one
 // member for each seed. A seed is an address in Gossip.Join. DNS seeds are left out, because each stands for an unknown
 // number of nodes.

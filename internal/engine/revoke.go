@@ -233,11 +233,10 @@ func (w *writer) plan(ack rescind.Ack, kind writeKind) writePlan {
 		isOfCall: ack != rescind.AckDefault,
 	}
 
-	// A named majority waits until an open cluster has a second member. The default must also work for a single node.
 	mode := w.backend.writeMode()
-	hasDefaultMajority := mode == modeDisks && !level.isNamed
-	if hasDefaultMajority && w.state.isReady() && len(w.state.ackMembers()) == 0 {
-		level.ack = rescind.AckLocal
+	hasDefaultMajority := mode == modeDisks && !level.isNamed && level.ack == rescind.AckMajority
+	if hasDefaultMajority && w.state.isReady() {
+		level.ack = w.state.majorityOfKnownDisks()
 	}
 	return planWrite(mode, level, kind)
 }

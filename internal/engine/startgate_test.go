@@ -191,9 +191,7 @@ func TestJoinedStoresLimitTheStartTime(t *testing.T) {
 func TestLogoutAtAStoreWaitsForMembersInMemory(t *testing.T) {
 	t.Parallel()
 	for store, start := range map[string]func(*testing.T) *Node{
-		"disk": func(t *testing.T) *Node {
-			return startNode(t, diskMembers(t)("a").With(Policy{Ack: rescind.AckLocal})) // One of two is no majority.
-		},
+		"disk": func(t *testing.T) *Node { return startNode(t, diskMembers(t)("a")) },
 		"database": func(t *testing.T) *Node {
 			seedsItself := func(c *Config) {
 				address := freeAddr(t)
