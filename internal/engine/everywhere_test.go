@@ -53,7 +53,8 @@ type deadlineRig struct {
 func newDeadlineRig() *deadlineRig {
 	state := &nodeState{life: newLifecycle(quiet)}
 	state.publish(&view{})
-	b := &diskBackend{backendDefaults: backendDefaults{node: &Node{state: state}}}
+	node := &Node{keyedParts: &keyedParts{startConfig: &startConfig{}}, state: state}
+	b := &diskBackend{backendDefaults: backendDefaults{node: node}}
 	state.backend = b
 	return &deadlineRig{
 		writer: writer{
