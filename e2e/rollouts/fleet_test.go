@@ -134,10 +134,6 @@ func (f *fleet) addSlot() slot {
 
 func (f *fleet) followAddr(s slot) string { return net.JoinHostPort(s.machine.IP, f.followPort) }
 
-// openCluster holds the settings of the members with disks. Only an open cluster can take a list over from memory. It
-// counts a member for each fixed seed, and most slots here are free, so it would never find a majority.
-var openCluster = []string{site.ServeStale, "RESCIND_REVOCATIONS_ACK=local"}
-
 func (f *fleet) variables(store store, s slot) (env []string) {
 	set := func(name, value string) { env = append(env, "RESCIND_"+name+"="+value) }
 	switch store {
@@ -149,10 +145,10 @@ func (f *fleet) variables(store store, s slot) (env []string) {
 		set("NATS_URL", f.natsURL)
 	case onDisk:
 		set("DATA_DIR", s.dir)
-		env = append(env, openCluster...)
+		env = append(env, site.ServeStale) // Only an open cluster can take a list over from memory.
 	case asParent:
 		set("DATA_DIR", s.dir)
-		env = append(env, openCluster...)
+		env = append(env, site.ServeStale)
 		set("FOLLOW_LISTEN", f.followAddr(s))
 		// After a restart of the parents, followers wait until the killed members are forgotten.
 		set("CLUSTER_FORGET_AFTER", "30s")
