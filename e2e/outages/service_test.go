@@ -85,7 +85,12 @@ func (c company) outlast(t *testing.T, inject func(*fleet) (repair func())) {
 		f.Run(job)
 	}
 	u := f.start()
+	site.Release(f.Good()...) // The site's spot checks would add a load that grows with the fleet.
+	site.Release(f.Ended()...)
 	f.Observe(aftermath) // The replicas find each other.
+	if seen := u.soFar(); seen.refused > 0 {
+		t.Fatalf("a good request was refused before the fault, as on a machine that is too busy: %s", seen.firstRefusal)
+	}
 
 	f.Note("the database fails")
 	repair := inject(f)

@@ -183,14 +183,19 @@ func (u *users) logOut(n *site.Node) {
 	u.ended = append(u.ended, logout{token: token, at: time.Now()})
 }
 
+// soFar returns the present tally.
+func (u *users) soFar() tally {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.seen
+}
+
 // finish waits until every visited node has accepted another good request, and has refused all tokens that have ended
 // so far. It then ends the visits, and returns the tally.
 func (u *users) finish() tally {
 	u.T.Helper()
 	began := time.Now()
-	u.mu.Lock()
-	logouts := len(u.ended)
-	u.mu.Unlock()
+	logouts := u.soFar().logouts
 
 	u.Await("all nodes serve, and enforce every logout", func() bool {
 		u.mu.Lock()
@@ -203,5 +208,5 @@ func (u *users) finish() tally {
 		return true
 	})
 	u.leave(u.Nodes()...)
-	return u.seen
+	return u.soFar()
 }
