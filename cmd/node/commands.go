@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -133,14 +134,16 @@ func flagError(c *cobra.Command, err error) error {
 	}
 	var unknown *pflag.NotExistError
 	if errors.As(err, &unknown) {
-		for _, meant := range flagSynonyms[unknown.GetSpecifiedName()] {
+		// A long name after one dash counts as a group of short flags.
+		given, _, _ := strings.Cut(cmp.Or(unknown.GetSpecifiedShortnames(), unknown.GetSpecifiedName()), "=")
+		for _, meant := range flagSynonyms[given] {
 			if name, _, _ := strings.Cut(meant, " "); c.Flags().Lookup(name) != nil {
 				return client.Usage("%s: %w; did you mean --%s?", c.Name(), err, meant)
 			}
 		}
 		var names []string
 		c.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-		if near := config.Nearest(unknown.GetSpecifiedName(), names); near != "" {
+		if near := config.Nearest(given, names); near != "" {
 			return client.Usage("%s: %w; did you mean --%s?", c.Name(), err, near)
 		}
 	}

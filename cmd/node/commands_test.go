@@ -78,6 +78,7 @@ func TestHelp(t *testing.T) {
 		"check --sub 7": "did you mean --subject?", "suspend 7 --issuer app": "did you mean --iss?",
 		"suspend 7 --for 3d": "did you mean --until?", "revoke --sub 7": "did you mean --scope sub --id?",
 		"revoke -expire-at x": "did you mean --expires-at?", "members gone": "gone", "version --jsn": "version --help",
+		"status -addr=x": "did you mean --addr?", "revoke --issued_before x": "did you mean --issued-before?",
 	} {
 		var out, errs bytes.Buffer
 		if code := run(t.Context(), strings.Fields(line), strings.NewReader(""), &out, &errs); code != client.ExitUsage ||
