@@ -134,6 +134,10 @@ func (f *fleet) addSlot() slot {
 
 func (f *fleet) followAddr(s slot) string { return net.JoinHostPort(s.machine.IP, f.followPort) }
 
+// openCluster holds the settings of the members with disks. Only an open cluster can take a list over from memory. The
+// test removes no killed member, so those that remain may be no majority.
+var openCluster = []string{site.ServeStale, "RESCIND_REVOCATIONS_ACK=local"}
+
 func (f *fleet) variables(store store, s slot) (env []string) {
 	set := func(name, value string) { env = append(env, "RESCIND_"+name+"="+value) }
 	switch store {
@@ -145,10 +149,10 @@ func (f *fleet) variables(store store, s slot) (env []string) {
 		set("NATS_URL", f.natsURL)
 	case onDisk:
 		set("DATA_DIR", s.dir)
-		env = append(env, site.ServeStale) // Only an open cluster can take a list over from memory.
+		env = append(env, openCluster...)
 	case asParent:
 		set("DATA_DIR", s.dir)
-		env = append(env, site.ServeStale)
+		env = append(env, openCluster...)
 		set("FOLLOW_LISTEN", f.followAddr(s))
 		// After a restart of the parents, followers wait until the killed members are forgotten.
 		set("CLUSTER_FORGET_AFTER", "30s")
