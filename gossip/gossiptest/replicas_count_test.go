@@ -354,6 +354,15 @@ func TestTheSurvivorOfTwoConfirmsAfter30Seconds(t *testing.T) {
 	}
 }
 
+// The younger replica may only be frozen. It would then accept the token if the older one died.
+func TestTheOlderOfTwoConfirmsNothingByWinningTheTie(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "gossip reject")
+	s.vanish(s.running(2)[1], forGood)
+	s.throughout(29*time.Second, "the older replica waits", all(s.replicas, not(s.confirms)))
+	s.within(2*time.Second, "the older replica confirms", all(s.replicas, s.confirms))
+}
+
 // TestSimPlatforms runs replicas through a random series of faults that stay within the documented limits, and judges
 // them by what their users see.
 func TestSimPlatforms(t *testing.T) {

@@ -114,9 +114,11 @@ func (c *Count) confirmsAlone(in *Input, t *tally, s side) bool {
 		return false
 	case in.Now-c.surveyedAt > surveyValid, c.surveyedAt-c.survey.At > maxSurveyTime:
 		return false
-	case in.RejectStale:
-		return c.isMajority
+	case in.RejectStale && !c.isMajority:
+		return false
 	}
+
+	// Winning a tie is not enough, because the other replica may only be frozen, and may outlive this one.
 	isSurvivorOfTwo := len(s.missing) == 1 && in.Now-s.missing[0].SeenAt > in.ForgetAfter
 	return len(s.missing) == 0 || isSurvivorOfTwo
 }

@@ -23,7 +23,11 @@ var tier = jwt.JetStreamLimits{
 	DiskStorage: 32 << 20, DiskMaxStreamBytes: 8 << 20, MaxBytesRequired: true, Streams: 5, Consumer: 2,
 }
 
-func withDisk(c *cluster.Config) { c.SharedLog, c.Bootstrap = nil, true }
+func withDisk(c *cluster.Config) {
+	c.SharedLog = nil
+	c.Bootstrap = true
+	c.ServeStale = true // The cluster is open.
+}
 
 func inHub(c *cluster.Config) { c.SharedLog.Domain = "hub" }
 
