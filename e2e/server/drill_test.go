@@ -92,9 +92,6 @@ func (d *drill) replace(program string, nodes ...int) {
 	}
 }
 
-// addSettings takes effect at the node's next start.
-func addSettings(n *site.Node, settings ...string) { n.Args = slices.Concat(n.Args, settings) }
-
 // refuses waits until all nodes refuse all of these tokens, and accept another.
 func (d *drill) refuses(logouts []drillLogout) {
 	for _, logout := range logouts {

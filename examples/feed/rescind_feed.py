@@ -461,15 +461,15 @@ class Feed:
 
         ready = self.ready.is_set()  # before the look-ups, which could otherwise miss the first records
         try:
-            token = Token(self._issuer_of(claims), header, claims, derived_id, kid)
-            if self._lifetime is not None and token.outlives_revocations(self._lifetime):
+            parsed = Token(self._issuer_of(claims), header, claims, derived_id, kid)
+            if self._lifetime is not None and parsed.outlives_revocations(self._lifetime):
                 return True
         except Malformed:
             return True
-        for name in filter(self._covered, token.names()):
-            if not self._narrowed(name) or any(map(self._covered, token.narrow_names(name, payload))):
+        for name in filter(self._covered, parsed.names()):
+            if not self._narrowed(name) or any(map(self._covered, parsed.narrow_names(name, payload))):
                 return True
-        if any(self._covered(name) and any(map(self._covered, token.halves(name))) for name in token.exceptions()):
+        if any(self._covered(name) and any(map(self._covered, parsed.halves(name))) for name in parsed.exceptions()):
             return True
         if not ready:
             raise NotReady(self.trouble or "the revocations are being read")

@@ -42,7 +42,9 @@ func TestGoBlocksCompile(t *testing.T) {
 func TestExpressionsInTablesCompile(t *testing.T) {
 	span := regexp.MustCompile("`[^`]+`")
 	expression := regexp.MustCompile(`^(\w+: )?[\w.]+[({].*[)}](\.\w+)*$`)
-	notOurs := []string{"cors(mux)", "db.DB()"} // These are the reader's own function, and a method of GORM.
+
+	// These belong to the reader, to GORM and to pgx. The library's module must require neither of the two.
+	notOurs := []string{"cors(mux)", "db.DB()", "stdlib.OpenDBFromPool(pool)"}
 
 	compiled := compiledSources(t)
 	for _, page := range files(t, "docs/library", ".md") {

@@ -9,8 +9,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
@@ -113,9 +111,8 @@ func _(ctx context.Context, g *guard.Guard, raw string, handler http.Handler, op
 	_ = tokengrpc.StreamServerInterceptor(g.Verifier(), tokengrpc.EndWithToken(g.Node().(token.Watcher)))
 }
 
-// the tables of database.md, followers.md and sessions.md
-func _(pool *pgxpool.Pool, g *guard.Guard, job *token.Verified, s *sessions.Manager, w http.ResponseWriter) {
-	_ = stdlib.OpenDBFromPool(pool)
+// the tables of followers.md and sessions.md
+func _(g *guard.Guard, job *token.Verified, s *sessions.Manager, w http.ResponseWriter) {
 	_ = g.Node().Check(job.Token)
 	var tokens sessions.Tokens
 	s.SetCookie(w, tokens)
