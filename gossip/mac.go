@@ -127,7 +127,11 @@ func (a *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
 	if key != nil && slices.Contains(b.Codes, key.BatchMAC(a.hasher.Sum(m.From, m.Epoch, b))) {
 		return true
 	}
-	if p.current.echo.coversUs() && !p.mayBeQuiet() && len(b.Codes) < wire.MaxBatchMACs {
+
+	// A batch that p's latest heartbeat has overtaken may date from before p knew this node, as a gossiped one can.
+	isRecent := b.Last() > p.current.claims.latestHeartbeat().Head
+	shouldHaveMAC := p.current.echo.coversUs() && !p.mayBeQuiet() && len(b.Codes) < wire.MaxBatchMACs
+	if isRecent && shouldHaveMAC {
 		a.refused.Numbers++
 	}
 	return false

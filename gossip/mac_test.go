@@ -90,6 +90,26 @@ func TestForgedBatch(t *testing.T) {
 	}
 }
 
+// Gossip can deliver a batch late, when its writer has admitted the receiver meanwhile.
+func TestAnOvertakenBatchWithoutAMACIsNoForgery(t *testing.T) {
+	a, b := twoWithKeys(t)
+	a.Ready(2 * time.Second)
+	a.Propose(freshRecords(0, 1))
+	early := a.Ready(2 * time.Second).Send[0].Message
+	early.Body.(*Batch).Codes = nil
+
+	a.Tick(3*time.Second, 0)
+	for _, out := range a.Ready(3 * time.Second).Send {
+		if _, isHeartbeat := out.Message.Body.(*Heartbeat); isHeartbeat {
+			b.Step(3*time.Second, out.Message)
+		}
+	}
+	b.Step(3*time.Second, early)
+	if received := b.peers.get(a.cfg.Origin).current.stream.received; received != 0 || b.refused.Numbers != 0 {
+		t.Errorf("%d records have their numbers, and %d batches count as forged; want neither", received, b.refused.Numbers)
+	}
+}
+
 // A third party's records are trusted only if they were requested, and only within the length that the origin has
 // stated.
 func TestAnswersOfThirdMembers(t *testing.T) {

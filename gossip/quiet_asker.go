@@ -31,8 +31,7 @@ const (
 //  4. If an acknowledgement is missing, the writer sends that replica its recent records again, which repairs a lost
 //     batch or a lost acknowledgement.
 //  5. If that has not helped, the writer adds a signed request, which the replica answers after its next read of the
-//     shared log. The request covers a gap that is longer than one batch, and the replicas of releases that do not
-//     acknowledge batches.
+//     shared log. The request covers a gap that is longer than one batch.
 type asker struct {
 	core *Core
 

@@ -469,8 +469,9 @@ class Feed:
         for name in filter(self._covered, parsed.names()):
             if not self._narrowed(name) or any(map(self._covered, parsed.narrow_names(name, payload))):
                 return True
-        if any(self._covered(name) and any(map(self._covered, parsed.halves(name))) for name in parsed.exceptions()):
-            return True
+        for name in filter(self._covered, parsed.exceptions()):
+            if any(map(self._covered, parsed.halves(name))):
+                return True
         if not ready:
             raise NotReady(self.trouble or "the revocations are being read")
         return False
