@@ -84,7 +84,9 @@ func (b *bed) noteToken(purpose, raw string) string {
 // closedValues returns pointers to values that keep their secrets in unexported fields. Each value has been stopped, so
 // that a copy races with nothing.
 func (b *bed) closedValues() []any {
-	values := slices.Concat(b.guards(), b.replicaWithDatabase(), b.nodes(), b.tokens(), b.feed(), b.transports(), b.events())
+	values := slices.Concat(
+		b.guards(), b.replicaWithDatabase(), b.nodes(), b.tokens(), b.feed(), b.transports(), b.events(),
+	)
 	for i, v := range values {
 		if value := reflect.ValueOf(v); value.Kind() != reflect.Pointer { // An interface may hold a struct.
 			pointer := reflect.New(value.Type())
