@@ -61,3 +61,11 @@ func TestThisMachineNeedsNoScheme(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAddressNeedsAHost(t *testing.T) {
+	for _, addr := range []string{"https://", "localhost:port"} {
+		if _, err := baseURL(addr, true); err == nil || !strings.Contains(err.Error(), "use host:port or a URL") {
+			t.Errorf("%s: got %v, want advice on the form of an address", addr, err)
+		}
+	}
+}
