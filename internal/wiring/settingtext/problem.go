@@ -59,14 +59,11 @@ var urlStart = regexp.MustCompile(`^\W*[a-z][\w+.-]*://`)
 // HiddenQuery stands in place of the query of a URL, which may hold a key.
 const HiddenQuery = "?..."
 
-// Repeatable returns what a problem may repeat of a value: a URL without its login and its query, and nothing of a
-// possible secret.
+// Repeatable returns what a problem may repeat of a value: a URL without its login, and nothing of a possible secret,
+// such as a URL with a query.
 func Repeatable(value string) string {
 	if urlStart.MatchString(value) {
 		value = credentials.ReplaceAllString(value, userfile.Hidden)
-		if address, _, hasQuery := strings.Cut(value, "?"); hasQuery {
-			value = address + HiddenQuery
-		}
 	}
 	if userfile.MayBeSecret(value) {
 		return ""
