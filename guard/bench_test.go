@@ -14,12 +14,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"rescind"
 	"rescind/guard"
 	"rescind/internal/engine"
 	"rescind/token"
@@ -36,7 +38,8 @@ type registeredClaims struct {
 }
 
 // BenchmarkProtect compares Protect and a handler that calls ClaimsFrom with the usual middleware for golang-jwt, which
-// checks no revocations. The two take turns and are charged CPU time, so the ratio holds on a busy machine.
+// checks no revocations. The guard's list has 100,000 records. The two take turns and are charged CPU time, so the ratio
+// holds on a busy machine.
 func BenchmarkProtect(b *testing.B) {
 	for _, users := range []int{1000, 100_000} {
 		headers := make([]string, users)
@@ -57,6 +60,7 @@ func BenchmarkProtect(b *testing.B) {
 
 func compareProtect[C any](b *testing.B, headers []string, newClaims func() jwt.Claims) {
 	g := benchGuard(b, guard.Config{Secret: secret})
+	fillList(b, g, 100_000)
 	ours := g.Protect(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		must(token.ClaimsFrom[C](r.Context()))
 	}))
@@ -95,6 +99,23 @@ func benchGuard(b *testing.B, cfg guard.Config) *guard.Guard {
 	g := must(guard.New(b.Context(), node, cfg))
 	b.Cleanup(func() { g.Close(); node.Close() })
 	return g
+}
+
+// fillList logs out tokens, sessions and users that no request names. A check skips a scope that has no record, so an
+// empty list would hide most of its work.
+func fillList(b *testing.B, g *guard.Guard, records int) {
+	const writers = 500
+	scopes := []rescind.Scope{rescind.ScopeJTI, rescind.ScopeSID, rescind.ScopeSub}
+	var wg sync.WaitGroup
+	for writer := range writers {
+		wg.Go(func() {
+			for i := writer; i < records; i += writers {
+				key := rescind.Key{Scope: scopes[i%len(scopes)], Issuer: guard.DefaultIssuer, ID: fmt.Sprint("ended-", i)}
+				must(g.Node().Revoke(b.Context(), rescind.Revocation{Key: key}, rescind.AckLocal))
+			}
+		})
+	}
+	wg.Wait()
 }
 
 // compare lets ours see each header once, and then gives both handlers the same random headers in turns.
