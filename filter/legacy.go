@@ -89,7 +89,7 @@ func (s *Set) revokedByLegacy(t *rescind.Token, held uint64) bool {
 		k = h.issuers.get(h.prf, t.Issuer, &uncached)
 	}
 	hashes := [rescind.ScopeIss]uint128{rescind.ScopeIss - 1: k.self}
-	hash(h.prf, &k.start, &t.ID, int(rescind.ScopeKID), &hashes[0])
+	h.prf.hash(&k.start, []string{t.ID, t.Session, t.Subject, t.ClientID, t.KeyID}, hashes[:rescind.ScopeKID])
 	return s.confirmAny(&legacyIssuer, t, s.mayHoldEach(hashes[:], held), hashes[:])
 }
 

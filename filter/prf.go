@@ -6,8 +6,6 @@ import (
 	"crypto/hkdf"
 	"crypto/sha256"
 	"encoding/binary"
-	"sync"
-	"unsafe"
 )
 
 // prf is a keyed pseudo-random function of a start, which is 16 bytes, and a
@@ -32,19 +30,12 @@ import (
 // with s blocks hashed in all, an attacker's advantage in distinguishing it from a random function is at most about s^2
 // / 2^127, plus the advantage against AES-128 as a pseudo-random permutation.
 //
-// This variant has not been reviewed by a cryptographer outside the project, and wants such a
-// review. An established keyed hash would be preferred if it cost at most a quarter more. But hashing and looking up
-// three identifiers takes 1.4 times as long with SipHash-2-4, 3 times with GMAC, CMAC or HighwayHash, and 18 times with
-// BLAKE2s (BenchmarkKeyedHashes). In a large set the processor overlaps checks while it waits for memory, so the hash
-// with the fewest instructions wins.
+// No cryptographer has reviewed this variant. Stored digests depend on it, so it must not change.
 type prf struct {
-	rounds  [11]uint128 // the key schedule of AES-128
-	offsets [2]uint128  // of the first two blocks
-	tails   [17]uint128 // by the length of the last block; the first is the empty string's
-	start   uint128     // where an issuer's hash starts
-
-	aes     cipher.Block // for processors without instructions for it, or without assembly here
-	scratch sync.Pool    // holds *[16]byte, because an argument of aes would escape to the heap
+	aes    cipher.Block
+	offset uint128     // of the first block
+	tails  [17]uint128 // by the length of the last block; the first is the empty string's
+	start  uint128     // where an issuer's hash starts
 }
 
 // uint128 is a block, in the byte order of the string.
@@ -57,17 +48,13 @@ func newPRF(key [16]byte) *prf {
 	if err != nil {
 		panic("filter: " + err.Error()) // only for more than 255 hashes
 	}
-	next := func() (secret [aes.BlockSize]byte) {
-		derived = derived[copy(secret[:], derived):]
+	next := func() (secret *[aes.BlockSize]byte) {
+		secret, derived = (*[aes.BlockSize]byte)(derived), derived[aes.BlockSize:]
 		return secret
 	}
 	p := new(prf)
-	cipherKey := next()
-	p.rounds = expandKey(cipherKey)
-	p.aes, _ = aes.NewCipher(cipherKey[:]) // fails only for a key of another length
-	p.scratch.New = func() any { return new([aes.BlockSize]byte) }
-	p.start, p.offsets[0] = blockOf(next()), blockOf(next())
-	p.offsets[1] = p.offsets[0].double()
+	p.aes, _ = aes.NewCipher(next()[:]) // fails only for a key of another length
+	p.start, p.offset = blockOf(next()), blockOf(next())
 	for i := range p.tails {
 		p.tails[i] = blockOf(next())
 	}
@@ -75,56 +62,60 @@ func newPRF(key [16]byte) *prf {
 }
 
 // one returns the function of start and s.
-func (p *prf) one(start *uint128, s string) (h uint128) {
-	hash(p, start, &s, 1, &h)
-	return h
+func (p *prf) one(start *uint128, s string) uint128 {
+	var h [1]uint128
+	p.hash(start, []string{s}, h[:])
+	return h[0]
 }
 
-// hashPortable is hash with the standard library's AES.
-func hashPortable(p *prf, start *uint128, strings *string, n int, out *uint128) {
-	scratch := p.scratch.Get().(*[aes.BlockSize]byte)
-	defer p.scratch.Put(scratch)
-	encrypt := func(b uint128) uint128 {
-		binary.LittleEndian.PutUint64(scratch[:8], b.hi)
-		binary.LittleEndian.PutUint64(scratch[8:], b.lo)
-		p.aes.Encrypt(scratch[:], scratch[:])
-		return blockOf(*scratch)
-	}
-	hashes := unsafe.Slice(out, n)
-	for i, s := range unsafe.Slice(strings, n) {
-		sum, offset, left := *start, p.offsets[0], len(s)
-		for ; left > aes.BlockSize; left -= aes.BlockSize {
-			block := lastBlock(s[:len(s)-left+aes.BlockSize])
-			sum = sum.xor(encrypt(block.xor(offset)))
-			offset = offset.double()
+// hash stores the function of start and list[i] in hashes[i]. The two slices have the same length.
+func (p *prf) hash(start *uint128, list []string, hashes []uint128) {
+	b := takeBatch()
+	for i, s := range list {
+		hashes[i] = start.xor(lastBlock(s))
+		for offset := p.offset; len(s) > aes.BlockSize; offset = offset.double() {
+			b.add(firstBlock(s).xor(offset), i)
+			if b.isFull() {
+				b.flush(p.aes, hashes)
+			}
+			s = s[aes.BlockSize:]
 		}
-		hashes[i] = encrypt(sum.xor(lastBlock(s)).xor(p.tails[left]))
+		hashes[i] = hashes[i].xor(p.tails[len(s)])
 	}
+	b.flush(p.aes, hashes)
+
+	for i, sum := range hashes {
+		hashes[i] = uint128{}
+		b.add(sum, i)
+		if b.isFull() {
+			b.flush(p.aes, hashes)
+		}
+	}
+	b.flush(p.aes, hashes)
+	b.release()
+}
+
+// firstBlock returns the first 16 bytes of s, which has at least as many.
+func firstBlock(s string) uint128 {
+	return uint128{binary.LittleEndian.Uint64([]byte(s[:8])), binary.LittleEndian.Uint64([]byte(s[8:16]))}
 }
 
 // lastBlock returns the last 16 bytes of s, or all of a shorter s: its first
 // and last 8 bytes, 4 bytes, or first, middle and last byte.
 func lastBlock(s string) uint128 {
-	read := func(from, n int) (x uint64) {
-		for i := range n {
-			x |= uint64(s[from+i]) << (8 * i)
-		}
-		return x
-	}
+	le := binary.LittleEndian
 	switch n := len(s); {
-	case n >= 16:
-		return uint128{read(n-16, 8), read(n-8, 8)}
 	case n >= 8:
-		return uint128{read(0, 8), read(n-8, 8)}
+		return uint128{le.Uint64([]byte(s[max(n-16, 0):])), le.Uint64([]byte(s[n-8:]))}
 	case n >= 4:
-		return uint128{hi: read(0, 4) | read(n-4, 4)<<32}
+		return uint128{hi: uint64(le.Uint32([]byte(s))) | uint64(le.Uint32([]byte(s[n-4:])))<<32}
 	case n >= 1:
-		return uint128{hi: read(0, 1) | read(n/2, 1)<<8 | read(n-1, 1)<<16}
+		return uint128{hi: uint64(s[0]) | uint64(s[n/2])<<8 | uint64(s[n-1])<<16}
 	}
 	return uint128{}
 }
 
-func blockOf(b [16]byte) uint128 {
+func blockOf(b *[16]byte) uint128 {
 	return uint128{binary.LittleEndian.Uint64(b[:8]), binary.LittleEndian.Uint64(b[8:])}
 }
 

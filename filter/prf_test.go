@@ -1,9 +1,7 @@
 package filter
 
 import (
-	"crypto/aes"
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"math/big"
 	"math/rand/v2"
@@ -16,18 +14,14 @@ import (
 // plainHash is the function as its definition says it, on bytes, with the
 // standard library's AES and big numbers.
 func plainHash(p *prf, start uint128, s string) uint128 {
-	cipherKey := bytesOf(p.rounds[0])
-	c, err := aes.NewCipher(cipherKey[:])
-	if err != nil {
-		panic(err)
-	}
+	c := p.aes
 	x := bytesOf(start)
 	xor := func(b []byte) {
 		for i := range b {
 			x[i] ^= b[i]
 		}
 	}
-	offset := new(big.Int).SetBytes(reversed(bytesOf(p.offsets[0])))
+	offset := new(big.Int).SetBytes(reversed(bytesOf(p.offset)))
 	rest := s
 	for ; len(rest) > 16; rest = rest[16:] {
 		block := reversed([16]byte(offset.FillBytes(make([]byte, 16))))
@@ -54,7 +48,7 @@ func plainHash(p *prf, start uint128, s string) uint128 {
 	tail := bytesOf(p.tails[len(rest)])
 	xor(tail[:])
 	c.Encrypt(x[:], x[:])
-	return blockOf(x)
+	return blockOf(&x)
 }
 
 func bytesOf(b uint128) (x [16]byte) {
@@ -71,8 +65,7 @@ func reversed(b [16]byte) []byte {
 	return r
 }
 
-// randomString returns n random bytes in memory of their own, so that to read
-// past them is to read what the address sanitizer or a guard page guards.
+// randomString returns n random bytes.
 func randomString(n int) string {
 	b := make([]byte, n)
 	for i := range b {
@@ -83,24 +76,14 @@ func randomString(n int) string {
 
 func randomPRF() *prf { return newPRF([16]byte([]byte(randomString(16)))) }
 
-// checkHash compares hash and hashPortable of all strings at once with
-// plainHash of each, and makes sure that they write nothing else.
+// checkHash compares hash of all strings at once with plainHash of each.
 func checkHash(t *testing.T, p *prf, start uint128, list ...string) {
 	t.Helper()
-	for name, f := range map[string]func(*prf, *uint128, *string, int, *uint128){
-		"hash": hash, "hashPortable": hashPortable,
-	} {
-		canary := uint128{1, 2}
-		out := make([]uint128, len(list)+1)
-		out[len(list)] = canary
-		f(p, &start, &list[0], len(list), &out[0])
-		for i, s := range list {
-			if want := plainHash(p, start, s); out[i] != want {
-				t.Fatalf("%s of string %d of %d, %d bytes, is %x, want %x", name, i, len(list), len(s), out[i], want)
-			}
-		}
-		if out[len(list)] != canary {
-			t.Fatalf("%s of %d strings writes more than %d hashes", name, len(list), len(list))
+	out := make([]uint128, len(list))
+	p.hash(&start, list, out)
+	for i, s := range list {
+		if want := plainHash(p, start, s); out[i] != want {
+			t.Fatalf("the hash of string %d of %d, %d bytes, is %x, want %x", i, len(list), len(s), out[i], want)
 		}
 	}
 }
@@ -111,7 +94,7 @@ func TestHashEqualsThePlainOne(t *testing.T) {
 		checkHash(t, p, uint128{rand.Uint64(), rand.Uint64()}, randomString(n))
 	}
 	for range 300 {
-		list := make([]string, 1+rand.IntN(7))
+		list := make([]string, 1+rand.IntN(20))
 		for i := range list {
 			list[i] = randomString(rand.IntN(70))
 		}
@@ -127,16 +110,6 @@ func FuzzHash(f *testing.F) {
 		copy(k[:], key)
 		checkHash(t, newPRF(k), uint128{hi, lo}, a, b, c)
 	})
-}
-
-// TestKeySchedule is the example of FIPS 197, appendix A.1. Other keys are
-// compared by what they encrypt, in TestHashEqualsThePlainOne.
-func TestKeySchedule(t *testing.T) {
-	key, _ := hex.DecodeString("2b7e151628aed2a6abf7158809cf4f3c")
-	last := bytesOf(expandKey([16]byte(key))[10])
-	if got := hex.EncodeToString(last[:]); got != "d014f9a8c9ee2589e13f0cc8b6630ca6" {
-		t.Errorf("the last round key is %s", got)
-	}
 }
 
 // TestDigestStays fails when digests change. Then data on disk and records of
@@ -199,13 +172,11 @@ func BenchmarkHash(b *testing.B) {
 			list[i] = randomString(n)
 		}
 		out := make([]uint128, len(list))
-		for name, f := range map[string]func(*prf, *uint128, *string, int, *uint128){"hash": hash, "portable": hashPortable} {
-			b.Run(fmt.Sprint(name, lengths), func(b *testing.B) {
-				b.ReportAllocs()
-				for range b.N {
-					f(testPRF, &testPRF.start, &list[0], len(list), &out[0])
-				}
-			})
-		}
+		b.Run(fmt.Sprint(lengths), func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				testPRF.hash(&testPRF.start, list, out)
+			}
+		})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"math/bits"
 	"sync"
 	"sync/atomic"
-	"unsafe"
 
 	"rescind"
 	"rescind/internal/recordfmt"
@@ -97,7 +96,11 @@ func (s *Set) Digest(k rescind.Key) rescind.Digest { return s.prf.Get().digest(k
 
 // Revoked reports whether a record covers t. It does not block, and skips all empty scopes with one atomic load. It
 // allocates only to cache a new issuer, or a new pair of client_id and kid.
-func (s *Set) Revoked(t *rescind.Token) bool {
+func (s *Set) Revoked(t *rescind.Token) bool { return s.RevokedWith(t, nil) }
+
+// RevokedWith is Revoked without the hashing, if known has the hashes that this set computes for t. Any other value of
+// known, also nil, is ignored.
+func (s *Set) RevokedWith(t *rescind.Token, known *Hashes) bool {
 	held := s.counts.scopes.Load() // a bit for each scope that has records
 	if held == 0 {
 		return false
@@ -108,49 +111,49 @@ func (s *Set) Revoked(t *rescind.Token) bool {
 		k = s.issuers.get(s.prf.Get(), t.Issuer, &uncached)
 	}
 
+	isKnown := known.belongTo(s, t)
 	holdsOnlyJTIs := held == 1<<rescind.ScopeJTI
-	if !holdsOnlyJTIs {
-		holdsLegacy := held&legacyHeld != 0 // The records of release 0.1 have other digests, and need their own lookup.
-		if holdsLegacy && s.revokedByLegacy(t, held) {
-			return true
-		}
-		return s.revokedByAny(k, t, held)
+	if holdsOnlyJTIs && !isKnown {
+		// One hash suffices. The Bloom filter rules out most tokens, and the exact tables decide on the others.
+		h := s.prf.Get().one(&k.start, t.ID)
+		return s.mayHold(h) && t.ID != "" && s.confirm(k, rescind.ScopeJTI, h, t.IssuedAt)
 	}
 
-	// One hash suffices. The Bloom filter rules out most tokens, and the exact tables decide on the others.
-	h := s.prf.Get().one(&k.start, t.ID)
-	return s.mayHold(h) && t.ID != "" && s.confirm(k, rescind.ScopeJTI, h, t.IssuedAt)
+	holdsLegacy := held&legacyHeld != 0 // The records of release 0.1 have other digests, and need their own lookup.
+	if holdsLegacy && s.revokedByLegacy(t, held) {
+		return true
+	}
+	if isKnown {
+		return s.revokedByAny(k, t, held, &known.own)
+	}
+
+	// All hashes are computed before any filter is read, so that the processor can overlap the reads.
+	var own ownHashes
+	s.hashOwn(k, t, &own)
+	return s.revokedByAny(k, t, held, &own)
 }
 
-// revokedByAny is Revoked for the scopes in held. It computes all hashes before it reads any filter, so that the
-// processor can overlap the work.
-func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
-	var hashes [rescind.ScopeSub]uint128 // indexed by scope-1
-	hash(s.prf.Get(), &k.start, &t.ID, len(hashes), &hashes[0])
+// revokedByAny is Revoked for the scopes in held.
+func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64, own *ownHashes) bool {
 	added := s.counts.cachedScopeAdds.Load()
-	if held&cachedScopes != 0 && !k.negatives.holds(t, added) { // overlaps with the hashing
-		return s.revokedByAll(k, t, held, added, &hashes)
+	if held&cachedScopes != 0 && !k.negatives.holds(t, added) {
+		return s.revokedByAll(k, t, held, added, own)
 	}
-	maybe := s.mayHoldEach(hashes[:], held)
-	return maybe != 0 && s.confirmAny(k, t, maybe, hashes[:])
+	maybe := s.mayHoldEach(own[:], held)
+	return maybe != 0 && s.confirmAny(k, t, maybe, own[:])
 }
 
 // revokedByAll continues the check for a token whose client_id and kid are not in the negative cache. The caller
 // must have read added before any of the lookups.
-func (s *Set) revokedByAll(k *knownIssuer, t *rescind.Token, held, added uint64, own *[rescind.ScopeSub]uint128) bool {
+func (s *Set) revokedByAll(k *knownIssuer, t *rescind.Token, held, added uint64, own *ownHashes) bool {
 	hashes := [rescind.ScopeIss]uint128{own[0], own[1], own[2], rescind.ScopeIss - 1: k.self}
-	hash(s.prf.Get(), &k.start, &t.ClientID, int(rescind.ScopeKID-rescind.ScopeSub), &hashes[rescind.ScopeClientID-1])
+	s.prf.Get().hash(&k.start, []string{t.ClientID, t.KeyID}, hashes[rescind.ScopeSub:rescind.ScopeKID])
 	maybe := s.mayHoldEach(hashes[:], held|cachedScopes)
 	if maybe&cachedScopes == 0 {
 		k.negatives.remember(t, added, hashes[0].hi)
 	}
 	return s.confirmAny(k, t, maybe&held, hashes[:])
 }
-
-// hash reads a token's identifiers as an array, so the fields must be adjacent and in the order of their scopes.
-// Otherwise this declaration does not compile, or TestRevokedByEachScope fails.
-var _ = [1]struct{}{}[unsafe.Offsetof(rescind.Token{}.KeyID)-unsafe.Offsetof(rescind.Token{}.ID)-unsafe.Sizeof("")*
-	uintptr(rescind.ScopeKID-rescind.ScopeJTI)]
 
 // confirmAny is confirm for the scopes in maybe.
 func (s *Set) confirmAny(k *knownIssuer, t *rescind.Token, maybe uint64, hashes []uint128) bool {

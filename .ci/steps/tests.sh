@@ -1,8 +1,5 @@
 # These steps run Go tests, fuzz targets and benchmarks.
 
-# portable tests the filter without its assembly.
-portable() { go test -tags purego -short ./filter; }
-
 # nodisk builds the example as its image does, and tests replicas that were built without the storage engine.
 nodisk() {
   go build -tags rescind_nodisk -ldflags '-s -w' -o "$CI_TEMP/replica" examples/replicas/*.go
