@@ -57,6 +57,22 @@ func TestTheAdvisedDurationGivesEnoughLogouts(t *testing.T) {
 	}
 }
 
+func TestARunCanEndOnceItHasEnoughLogouts(t *testing.T) {
+	schedule := Schedule{Rate: 2, Duration: 20 * time.Second, EndsOnceEnough: true}
+	for logoutTakes, isEnough := range map[time.Duration]bool{0: true, 700 * ms: true, 3 * time.Second: false} {
+		inVirtualTime(t, logoutTakes.String(), func(t *testing.T) {
+			replica := (&apitest.API{LogoutTakes: logoutTakes}).Replica(0)
+			r := mustMeasure(t, apitest.Serve(t, replica, replica), schedule)
+			if isEnough {
+				expectFigure(t, r, "api.logouts", 20, 20)
+			}
+			if strings.Contains(r.Conclusion, "too few") == isEnough {
+				t.Error(r.Conclusion)
+			}
+		})
+	}
+}
+
 // The first logout's connections all miss the worker with the cache.
 func TestLaterLogoutsLookForWorkersAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

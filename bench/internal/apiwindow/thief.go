@@ -41,6 +41,9 @@ type Schedule struct {
 	Rate     int           // Rate is the number of logouts a second.
 	Duration time.Duration // Logouts are due for this long, and there is at least one.
 
+	// EndsOnceEnough ends the run before Duration, once the verdict would not call its logouts too few.
+	EndsOnceEnough bool
+
 	// Overlap lets a logout begin while earlier tokens are still followed. One account's logouts never overlap.
 	Overlap bool
 
@@ -121,7 +124,8 @@ func (t *Thief) Run(ctx context.Context, s Schedule) (Trials, error) {
 		}
 
 		isTooLate := i > 0 && time.Since(began) >= s.Duration+allowedDelay
-		if isTooLate || t.isExhausted() || trialsCtx.Err() != nil {
+		hasEnough := s.EndsOnceEnough && t.Done()-earlier >= enoughLogouts
+		if isTooLate || hasEnough || t.isExhausted() || trialsCtx.Err() != nil {
 			break
 		}
 		if t.needsRestOfFile() {

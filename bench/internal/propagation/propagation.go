@@ -122,7 +122,8 @@ func (c *command) flags() *flag.FlagSet {
 	c.drops = 40
 	c.sizes = []int{2, 5, 10, 20, 40}
 	c.rates = []int{50, 200, 1000, 5000}
-	const quick = "five short rounds; with --rivals, --scopes or --id-bytes, among members instead of API replicas"
+	const quick = "five short rounds, or 20 logouts with --api; with --rivals, --scopes or --id-bytes, among members " +
+		"instead of API replicas"
 	c.r.Quick(fs, quick, c.shorten)
 	return fs
 }
@@ -178,6 +179,9 @@ func (c *command) applyDefaults() {
 	}
 	if isAPI && !c.r.IsGiven("rate") {
 		c.Rate = gentleRate
+	}
+	if isAPI && c.endsOnceEnough() {
+		c.Duration = quickRound
 	}
 	if c.isShort() && !c.r.IsGiven("rate") {
 		c.Rate = quickRate

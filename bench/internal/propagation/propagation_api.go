@@ -16,12 +16,20 @@ import (
 // gentleRate is the default of --rate at an API that somebody else runs.
 const gentleRate = 2
 
+// quickRound limits a round of --quick at such an API. At gentleRate, the run has enough logouts after half its rounds.
+const quickRound = 4 * time.Second
+
 // schedule returns the logouts at an API for the time d. Unless the user has set a rate, they run one after the other,
 // which keeps the load low and the pause between two checks short.
 func (p *localBench) schedule(d time.Duration) apiwindow.Schedule {
 	areOwn := !p.r.IsGiven("api")
 	overlap := p.r.IsGiven("rate") || p.network.RoundTrip > 0 // Across a network, a trial may outlast its turn.
 	return apiwindow.Schedule{Rate: p.Rate, Duration: d, Overlap: overlap, OneWorkerEach: areOwn}
+}
+
+// endsOnceEnough reports whether --quick chooses the length of a run at an API.
+func (p *localBench) endsOnceEnough() bool {
+	return p.r.IsQuick() && !p.r.IsGiven("duration", "rounds", "rate")
 }
 
 // measureAPI measures the window of an API that the user runs. It pools the rounds, which have few logouts each.
@@ -66,10 +74,11 @@ func (p *localBench) runWithProgress(ctx context.Context, thief *apiwindow.Thief
 		}
 	}
 
-	duration := p.Duration * time.Duration(p.Rounds)
-	stop := measure.ShowProgress(duration, func() string {
-		return fmt.Sprintf("logouts for %v: %d done", duration, thief.Done())
+	schedule := p.schedule(p.Duration * time.Duration(p.Rounds))
+	schedule.EndsOnceEnough = p.endsOnceEnough()
+	stop := measure.ShowProgress(schedule.Duration, func() string {
+		return fmt.Sprintf("logouts for up to %v: %d done", schedule.Duration, thief.Done())
 	})
 	defer stop()
-	return thief.Run(ctx, p.schedule(duration))
+	return thief.Run(ctx, schedule)
 }

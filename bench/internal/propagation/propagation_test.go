@@ -80,7 +80,8 @@ func TestFlagsChooseWhatIsMeasured(t *testing.T) {
 		"--quick --rivals":                     "short false, rate 200",
 		"--quick --rivals=false":               "short false, rate 200",
 		"--quick --nodes http://a,http://b":    "short false, rate 200",
-		"--quick --api http://a":               "short false, rate 2, warm-up 0s",
+		"--quick --api http://a":               "short false, rate 2, warm-up 0s, rounds of 4s, ends early true",
+		"--quick --api http://a --duration 1s": "rounds of 1s, ends early false",
 		"--api http://a --rate 9 --warm-up 1s": "short false, rate 9, warm-up 1s",
 		"--api http://a --nodes 3":             "--nodes has no effect with --api",
 		"--quick --login-body a=b":             "needs --api",
@@ -90,7 +91,8 @@ func TestFlagsChooseWhatIsMeasured(t *testing.T) {
 		err := c.parse(strings.Fields(line))
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprintf("short %t, rate %d, warm-up %v", c.isShort(), c.Rate, c.WarmUp)
+			got = fmt.Sprintf("short %t, rate %d, warm-up %v, rounds of %v, ends early %t",
+				c.isShort(), c.Rate, c.WarmUp, c.Duration, c.endsOnceEnough())
 		}
 		if !strings.Contains(got, want) {
 			t.Errorf("%q gives %q, want %q", line, got, want)
