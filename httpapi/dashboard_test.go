@@ -216,11 +216,11 @@ func TestRevokeForm(t *testing.T) {
 		"issuer": {url.Values{"scope": {"iss"}}, 200,
 			rescind.Key{Scope: rescind.ScopeIss, Issuer: apitest.Issuer}, "Revoked"},
 		"by name": {url.Values{"scope": {"sub"}, "id": {"bob"}, "iss": {"https://other.example"}}, 200,
-			rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://other.example", ID: "bob"}, "Revoked"},
+			rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://other.example", ID: "bob"}, "Revocation stored"},
 		"key that has none": {url.Values{"scope": {"kid"}, "token": {raw}}, 422, rescind.Key{}, "has no kid"},
 		"nothing":           {url.Values{"scope": {"sid"}}, 422, rescind.Key{}, "give a token, or an identifier"},
 		"both":              {url.Values{"scope": {"sid"}, "token": {raw}, "id": {"x"}}, 422, rescind.Key{}, "not both"},
-		"no scope":          {url.Values{"token": {raw}}, 422, rescind.Key{}, "choose what to revoke"},
+		"no scope":          {url.Values{"token": {raw}}, 422, rescind.Key{}, "choose what to do"},
 		"forged": {url.Values{"scope": {"sub"}, "token": {raw[:len(raw)-4] + "AAAA"}}, 422, rescind.Key{},
 			"signature does not match"},
 		"a huge form": {url.Values{"scope": {"sid"}, "id": {strings.Repeat("x", 100<<10)}}, 422, rescind.Key{},
@@ -292,7 +292,7 @@ func TestADashboardOfAnEmptyNode(t *testing.T) {
 	r.Node.State = cluster.Status{}
 	body := r.Page("GET", "/", r.SignIn(apitest.AdminToken), nil).Body.String()
 	for _, want := range []string{
-		"not ready", "accepted no logouts", "No events yet", "configured to run alone",
+		"not ready", "no acknowledgements", "No events yet", "neither gossip nor NATS",
 	} {
 		if !strings.Contains(body, want) {
 			t.Errorf("the page lacks %q:\n%s", want, body)

@@ -7,49 +7,205 @@ import (
 	"testing"
 	"time"
 
+	"rescind"
+	"rescind/cluster"
 	"rescind/httpapi/internal/apitest"
 )
 
+// wantOnPage asserts that page has each part. It must lack a part that begins with "!".
 func wantOnPage(t *testing.T, page string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
-		if !strings.Contains(html.UnescapeString(page), part) {
-			t.Errorf("the page lacks %q: %s", part, page)
+		if text, isBanned := strings.CutPrefix(part, "!"); strings.Contains(html.UnescapeString(page), text) == isBanned {
+			t.Errorf("the page has %q: %t\n%s", text, isBanned, page)
 		}
 	}
 }
 
-func TestTheFormHasTheNodesDefaults(t *testing.T) {
+func TestTheFormPreselectsNoAction(t *testing.T) {
 	r := apitest.New(t)
 	wantOnPage(t, r.Page("GET", "/dashboard/revoke", r.SignIn(apitest.AdminToken), nil).Body.String(),
-		`value="jti" checked`, `<option value="" selected>as many nodes as revocations.ack`,
+		"! checked", "Log this user out", `<option value="" selected>as many nodes as revocations.ack`,
 		`<option value="`+apitest.Issuer+`">`)
 }
 
-func TestTheDashboardAnswersInWords(t *testing.T) {
-	t.Parallel()
-	r, node := apitest.NewSuspensionRig(t)
-	cookie := r.SignIn(apitest.AdminToken)
-	submit := func(scope, until string) string {
-		form := url.Values{"scope": {scope}, "id": {"7"}, "iss": {apitest.Issuer}, "until": {until}, "ack": {""}}
-		return r.RevokeByForm(cookie, form).Body.String()
-	}
-	lookUp := func() string {
-		return r.Page("POST", "/dashboard/user", cookie, url.Values{"sub": {"7"}}).Body.String()
-	}
-	wantOnPage(t, lookUp(), "Not suspended")
-	wantOnPage(t, submit("sub", ""), `The user "7" of `+apitest.Issuer+" is logged out on every device")
-	wantOnPage(t, lookUp(), "Logged out everywhere")
+// The user's name has a backslash, which every page shows as it was typed.
+const pageUser = `CORP\alice`
 
-	earliest := time.Now().Add(72 * time.Hour)
-	wantOnPage(t, submit("suspend", "3d"), `The user "7" of `+apitest.Issuer+" is suspended until")
-	if until, _ := node.SuspendedUntil(apitest.Issuer, "7"); until.Before(earliest) {
-		t.Errorf("suspended until %v, want %v", until, earliest)
+// userPages is an operator at the dashboard of a real node, which has one user in some state.
+type userPages struct {
+	*apitest.Rig
+	node        *cluster.Node
+	cookie, raw string // raw is the user's token
+}
+
+func newUserPages(t *testing.T, state string) userPages {
+	r, node := apitest.NewSuspensionRig(t)
+	p := userPages{
+		Rig: r, node: node, cookie: r.SignIn(apitest.AdminToken), raw: apitest.AccessToken(t, "sub", pageUser),
 	}
-	wantOnPage(t, lookUp(), ">Suspended<")
-	wantOnPage(t, r.Page("GET", "/", cookie, nil).Body.String(), "Suspended users: 1.")
-	wantOnPage(t, submit("sid", ""), `The session "7"`)
-	wantOnPage(t, r.Page("POST", "/dashboard/user", cookie, url.Values{"sub": {""}}).Body.String(), "not looked up")
-	wantOnPage(t, r.Page("POST", "/dashboard/check", cookie,
-		url.Values{"token": {apitest.AccessToken(t)}, "require_type": {"refresh"}}).Body.String(), "not a refresh token")
+	if state != "unknown" { // The node sees the user's token.
+		apitest.WantStatus(t, r.Ask("/v1/check", p.raw), 200)
+	}
+
+	var err error
+	user := rescind.Suspension{Issuer: apitest.Issuer, Subject: pageUser, Until: time.Now().Add(time.Hour)}
+	switch state {
+	case "logged out":
+		_, err = node.Revoke(t.Context(), rescind.Revocation{Key: user.Key()}, rescind.AckLocal)
+	case "banned":
+		_, err = node.Suspend(t.Context(), user, rescind.AckLocal)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func (p userPages) post(path string, form url.Values) string {
+	return p.Page("POST", "/dashboard/"+path, p.cookie, form).Body.String()
+}
+
+// Each row has the sentences for a user who is not suspended, and those for one who is.
+func TestTheRevocationFormInEachStateOfAUser(t *testing.T) {
+	t.Parallel()
+	const (
+		user      = `"` + pageUser + `"`
+		isNoUser  = "If it is a user's name, this does not log that user out."
+		mayBeTypo = "cannot tell whether any token has this user ID"
+	)
+	type says struct{ summary, receipt []string }
+	for name, c := range map[string]struct {
+		choice       string
+		byToken      bool
+		free, banned says // banned is the same as free unless it is set
+		endsToken    bool
+	}{
+		"a name as a token's ID": {choice: "jti", free: says{
+			[]string{"Any token with this ID", user, isNoUser},
+			[]string{"<h2>Revocation stored</h2>", "with the token ID " + user, isNoUser},
+		}},
+		"a name as a session's ID": {choice: "sid", free: says{
+			[]string{isNoUser}, []string{"<h2>Revocation stored</h2>", "with the session ID " + user, isNoUser},
+		}},
+		"a name as a client's ID": {choice: "client_id", free: says{
+			[]string{isNoUser}, []string{"<h2>Revocation stored</h2>", "including new ones", isNoUser},
+		}},
+		"one token": {choice: "jti", byToken: true, endsToken: true, free: says{
+			[]string{`"token-1"`, "!cannot tell whether any"},
+			[]string{"<h2>Revoked</h2>", "This does not affect other tokens.", "!cannot tell whether any"},
+		}},
+		"one session": {choice: "sid", byToken: true, endsToken: true, free: says{
+			[]string{`"session-1"`}, []string{"<h2>Revoked</h2>", "This does not affect other sessions."},
+		}},
+		"all users": {choice: "iss", byToken: true, endsToken: true, free: says{
+			[]string{"All users of this issuer"}, []string{"<h2>Revoked</h2>", "if they were issued up to 2"},
+		}},
+		"a logout": {
+			choice: "sub", endsToken: true,
+			free: says{
+				[]string{"will be logged out on every device", "does not affect later logins", mayBeTypo},
+				[]string{"with the user ID " + user, "does not affect later logins", mayBeTypo},
+			},
+			banned: says{
+				[]string{"stays suspended until", "!later logins"}, []string{"stays suspended until", "!later logins"},
+			},
+		},
+		"a suspension": {
+			choice: "suspend", endsToken: true,
+			free: says{
+				[]string{"will be locked out", "it is lifted, at most five years"},
+				[]string{"<h2>Suspended</h2>", user + " of " + apitest.Issuer + " is suspended until", mayBeTypo},
+			},
+			banned: says{[]string{"is already suspended until", "will replace that one"}, []string{"<h2>Suspended</h2>"}},
+		},
+		"a reinstatement": {
+			choice: "reinstate",
+			free: says{
+				[]string{"This user is not suspended", "!will be lifted", "!log in again"},
+				[]string{"<h2>No suspension found</h2>", user + " of " + apitest.Issuer + " was not suspended"},
+			},
+			banned: says{
+				[]string{"will be lifted", "must then log in again"},
+				[]string{"<h2>Reinstated</h2>", "is no longer suspended", "stay rejected"},
+			},
+		},
+	} {
+		for _, state := range []string{"unknown", "valid", "logged out", "banned"} {
+			t.Run(name+"/"+state, func(t *testing.T) {
+				t.Parallel()
+				p, want := newUserPages(t, state), c.free
+				if state == "banned" && c.banned.summary != nil {
+					want = c.banned
+				}
+				form := url.Values{"scope": {c.choice}, "id": {pageUser}}
+				if c.byToken {
+					form = url.Values{"scope": {c.choice}, "token": {p.raw}}
+				}
+
+				summary, receipt := p.post("revoke", form), p.RevokeByForm(p.cookie, form).Body.String()
+				wantOnPage(t, summary, want.summary...)
+				wantOnPage(t, receipt, want.receipt...)
+				wantOnPage(t, summary+receipt, `!\\`, "!can log in", "!still work", "!0001-")
+
+				verdict := "Accepted: 200"
+				if c.endsToken || state == "logged out" || state == "banned" {
+					verdict = "Rejected: 401"
+				}
+				wantOnPage(t, p.post("check", url.Values{"token": {p.raw}}), verdict)
+				isSuspended := c.choice == "suspend" || state == "banned" && c.choice != "reinstate"
+				if _, got := p.node.SuspendedUntil(apitest.Issuer, pageUser); got != isSuspended {
+					t.Errorf("the user is suspended: %t", got)
+				}
+			})
+		}
+	}
+}
+
+func TestTheCheckFormsInEachStateOfAUser(t *testing.T) {
+	t.Parallel()
+	for state, want := range map[string]struct{ user, token []string }{
+		"unknown": {[]string{">Not suspended<", "has no list of users"}, []string{"Accepted: 200"}},
+		"valid":   {[]string{">Not suspended<", "no logout on all devices"}, []string{"Accepted: 200"}},
+		"logged out": {
+			[]string{">Logged out everywhere<", "may have logged in since"},
+			[]string{"Rejected: 401", "issued at or before the revocation's cutoff"},
+		},
+		"banned": {
+			[]string{">Suspended<", "!may have logged in"}, []string{"Rejected: 401", "the subject is suspended until"},
+		},
+	} {
+		t.Run(state, func(t *testing.T) {
+			p := newUserPages(t, state)
+			wantOnPage(t, p.post("user", url.Values{"sub": {pageUser}}), append(want.user, `"`+pageUser+`"</code>`)...)
+			wantOnPage(t, p.post("check", url.Values{"token": {p.raw}}), want.token...)
+			if state == "banned" {
+				wantOnPage(t, p.Page("GET", "/", p.cookie, nil).Body.String(), "Suspended users: 1.")
+			}
+		})
+	}
+
+	p := newUserPages(t, "valid")
+	withdrawal := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: apitest.Issuer}, Withdraw: true}
+	if _, err := p.node.Revoke(t.Context(), withdrawal, rescind.AckLocal); err != nil {
+		t.Fatal(err)
+	}
+	wantOnPage(t, p.post("user", url.Values{"sub": {pageUser}}), ">Locked out<", "!may have logged in")
+}
+
+func TestTheFormsNameAWrongInput(t *testing.T) {
+	t.Parallel()
+	p := newUserPages(t, "valid")
+	wantOnPage(t, p.post("user", url.Values{"sub": {""}}), "not looked up")
+	wantOnPage(t, p.post("check", url.Values{"token": {" "}, "require_type": {"refresh"}}), "paste a token", " checked>")
+	wantOnPage(t, p.post("check", url.Values{"token": {strings.Repeat("x", 100<<10)}}), "larger than 80 KiB")
+	wantOnPage(t, p.post("check", url.Values{"token": {"ada"}}), "Rejected: 401", "could not be verified")
+	wantOnPage(t, p.post("check", url.Values{"token": {p.raw}, "require_type": {"refresh"}}), "not a refresh token")
+
+	nameAsIssuer := url.Values{"scope": {"iss"}, "iss": {apitest.Issuer}, "id": {"ada"}}
+	wantOnPage(t, p.post("revoke", nameAsIssuer), "has changed nothing", `value="ada"`)
+
+	noID := url.Values{"scope": {"jti"}, "token": {apitest.AccessToken(t, "jti", nil)}}
+	wantOnPage(t, p.post("revoke", noID), "The pasted token will be rejected.", "!sha256")
+	wantOnPage(t, p.RevokeByForm(p.cookie, noID).Body.String(), "The pasted token of", "!sha256")
 }

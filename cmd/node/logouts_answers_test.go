@@ -141,11 +141,11 @@ func (r httpAnswer) ofPage() answer {
 	}
 	a := answer{seen: fmt.Sprint(r.status, " ", result)}
 	switch {
-	case result == "Revoked", result == "Suspended":
+	case result == "Revoked", result == "Revocation stored", result == "Suspended":
 		a.reply = replyDone
 	case strings.Contains(result, "some nodes have not confirmed"):
 		a.reply = replyUnconfirmed
-	case strings.Contains(result, "is not confirmed"), strings.Contains(result, "to suspend has failed"):
+	case strings.Contains(result, "is not confirmed"):
 		a.reply = replyUnavailable
 	}
 	return a

@@ -32,9 +32,15 @@ type browser struct {
 	base string // of the only server that it may ask
 	ctx  context.Context
 
+	window window // the size to which picture returns
+
 	mu    sync.Mutex
 	wrong []string // violations of the policy, errors, requests to elsewhere
 }
+
+type window struct{ width, height int64 }
+
+var wideWindow = window{width: 1280, height: 900}
 
 // newBrowser starts a browser, or skips the test where there is none.
 func newBrowser(t *testing.T, base string) *browser {
@@ -49,7 +55,7 @@ func newBrowser(t *testing.T, base string) *browser {
 	if err := chromedp.Do(ctx); err != nil {
 		t.Fatalf("start %s: %v", path, err)
 	}
-	b := &browser{t: t, base: base, ctx: ctx}
+	b := &browser{t: t, base: base, ctx: ctx, window: wideWindow}
 	if err := chromedp.Listen(ctx, b.watch); err != nil {
 		t.Fatal(err)
 	}
@@ -164,10 +170,68 @@ func (b *browser) submit(button string) {
 	}
 	ctx, cancel := context.WithTimeout(b.ctx, fixtures.Patience)
 	defer cancel()
-	if _, err := chromedp.RunResponse(ctx, withElement[chromedp.Void](button, `e.click()`)); err != nil {
+	if _, err := chromedp.RunResponse(ctx, withElement[chromedp.Void](button, `(window.isLeft = true, e.click())`)); err != nil {
 		b.t.Fatalf("press %s: %v", button, err)
 	}
 	ask(b, chromedp.WaitReady(chromedp.CSS("footer")))
+}
+
+// await waits until an expression is true. It asks again after an error, which a page that is just leaving causes.
+func (b *browser) await(what string, expression chromedp.Action[bool]) {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.ctx, fixtures.Patience)
+	defer cancel()
+	poll := time.NewTicker(20 * time.Millisecond)
+	defer poll.Stop()
+	for ; ; <-poll.C {
+		isTrue, err := chromedp.Run(ctx, expression)
+		if isTrue {
+			return
+		}
+		if ctx.Err() != nil {
+			b.t.Fatalf("wait for %s: %v; the page says:\n%s", what, err, b.text("body"))
+		}
+	}
+}
+
+// leaveBy runs a script that leads to a newly loaded page, and waits for that page.
+func (b *browser) leaveBy(script string) {
+	b.t.Helper()
+	ask(b, chromedp.Evaluate[bool](`window.isLeft = true; setTimeout(() => {`+script+`}); true`))
+	b.await("the next page", chromedp.Evaluate[bool](`!window.isLeft && document.readyState === "complete"`))
+}
+
+func (b *browser) reload() {
+	b.t.Helper()
+	b.leaveBy(`location.reload()`)
+}
+
+func (b *browser) back() {
+	b.t.Helper()
+	b.leaveBy(`history.back()`)
+}
+
+// doubleClick presses a button twice, unless the first click has led to another page by then.
+func (b *browser) doubleClick(button string) {
+	b.t.Helper()
+	const twice = `const click = () => document.querySelector(%q).click(); click(); setTimeout(click, 50)`
+	b.leaveBy(fmt.Sprintf(twice, button))
+}
+
+// shows waits until an element says something, and is wholly within the window.
+func (b *browser) shows(selector, want string) {
+	b.t.Helper()
+	b.reads(selector, want)
+	b.await(selector+" to be in view", withElement[bool](selector,
+		`(box => box.top >= 0 && box.bottom <= innerHeight && box.right <= innerWidth)(e.getBoundingClientRect())`))
+}
+
+// holds asserts the value of a field. A missing field has none.
+func (b *browser) holds(selector, want string) {
+	b.t.Helper()
+	if got := ask(b, withElement[string](selector, `e?.value ?? ""`)); got != want {
+		b.t.Errorf("%s holds %q, want %q", selector, got, want)
+	}
 }
 
 func (b *browser) fill(selector, value string) {
@@ -176,9 +240,9 @@ func (b *browser) fill(selector, value string) {
 }
 
 // size sets the window, and theme light or dark.
-func (b *browser) size(width, height int64, theme string) {
+func (b *browser) size(w window, theme string) {
 	b.t.Helper()
-	ask(b, chromedp.EmulateViewport(width, height))
+	ask(b, chromedp.EmulateViewport(w.width, w.height))
 	call(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: theme}},
 	})
@@ -201,14 +265,16 @@ func (b *browser) fits(width int) {
 // what is to be seen on both, in both themes.
 func (b *browser) picture(name string) {
 	b.t.Helper()
+	defer b.size(b.window, "light")
 	for _, width := range []int{375, 1280} {
-		b.size(int64(width), 900, "light")
+		size := window{width: int64(width), height: 900}
+		b.size(size, "light")
 		b.fits(width)
 		if *pictures == "" {
 			continue
 		}
 		for _, theme := range []string{"dark", "light"} {
-			b.size(int64(width), 900, theme)
+			b.size(size, theme)
 			file := filepath.Join(*pictures, fmt.Sprintf("%s-%d-%s.png", name, width, theme))
 			if err := os.WriteFile(file, ask(b, chromedp.FullScreenshot(100)), 0o644); err != nil {
 				b.t.Fatal(err)

@@ -3,7 +3,6 @@ package server
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -13,7 +12,6 @@ import (
 
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/cmd/node/e2e/internal/site"
-	"rescind/httpapi/dashboard"
 )
 
 // startDashboardCluster runs three named members with gossip and NATS.
@@ -73,7 +71,7 @@ func TestDashboardInABrowser(t *testing.T) {
 	ask(b, chromedp.Click(chromedp.CSS("input[value=sid]")))
 	b.fill("#ack", "all")
 	b.submit("main form button")
-	b.reads("form.danger", "One session will end")
+	b.reads("form.danger", "All tokens of this session")
 	c.nodes[0].Expect("the phone before the confirmation", c.nodes[0].Check(phone), http.StatusOK)
 	phone.Begin()
 	b.submit("button.danger")
@@ -189,35 +187,4 @@ func TestDashboardWithoutJavaScript(t *testing.T) {
 	}
 	b.open("/")
 	b.reads("#live-events", "sid, accepted here")
-}
-
-// TestPlaygroundInABrowser: two sessions, one is logged out, and dies on every
-// node; the other goes on.
-func TestPlaygroundInABrowser(t *testing.T) {
-	launch.Chromium(t) // Skip before the cluster starts.
-	first := regexp.MustCompile(`node1  (http://\S+)`).FindStringSubmatch(startDev(t).Log())[1]
-	b := newBrowser(t, first)
-	b.open(dashboard.PlaygroundPath)
-	b.submit("form[action$=login]:has([name=browser][value='0']) button")
-	b.submit("form[action$=login]:has([name=browser][value='1']) button")
-	b.reads("section[aria-label='Sessions in Browser A'] .answers", "node3 200")
-	b.reads("section[aria-label='Sessions in Browser B'] .answers", "node3 200")
-	b.picture("playground-before")
-	b.submit("section[aria-label='Sessions in Browser A'] button[value=logout]")
-	b.reads("section[aria-label='Sessions in Browser A'] .over", "Rejected on every node after")
-	for i := range 3 {
-		b.reads("section[aria-label='Sessions in Browser A'] .answers", fmt.Sprintf("node%d 401 after", i+1))
-		b.reads("section[aria-label='Sessions in Browser B'] .answers", fmt.Sprintf("node%d 200", i+1))
-	}
-	b.picture("playground-after")
-	b.submit("section[aria-label='Sessions in Browser B'] button[value=refresh]")
-	b.reads("section[aria-label='Sessions in Browser B']", "refreshed: 1")
-	b.submit("section[aria-label='Sessions in Browser A'] button[value=refresh]")
-	b.reads(".failure", "revoked")
-	b.open(dashboard.PlaygroundPath)
-	b.submit("form[action$=login]:has([name=browser][value='1']) button[name=only]")
-	b.reads("section[aria-label='Sessions in Browser B'] .over", "only one session")
-	b.submit("section[aria-label='Sessions in Browser B'] article:last-child button[value=steal]")
-	b.reads("section[aria-label='Sessions in Browser B'] article:last-child", "A thief")
-	b.picture("playground-theft")
 }

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"errors"
 	"net/http"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 	"rescind/httpapi/dashboard"
 	"rescind/httpapi/wire"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/token"
 )
 
@@ -49,7 +47,7 @@ func (e *Endpoints) warningsOf(action dashboard.Action, key rescind.Key) []strin
 // RevokePlan carries out a plan from [Endpoints.PlanForm].
 func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Plan) (dashboard.Revoked, error) {
 	if !e.Access.MayGoOn(operator) {
-		return dashboard.Revoked{}, errors.New("too many requests; wait a second and try again")
+		return dashboard.Revoked{}, dashboard.ErrTooMany
 	}
 	issuer, _ := e.Verifier.Issuer(p.Revocation.Issuer)
 	if p.Revocation.Scope == rescind.ScopeSub && p.Revocation.IssuedBefore.Before(time.Now().Add(issuer.Ahead)) {
@@ -67,8 +65,7 @@ func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Pla
 	}
 	out, err := e.Logout.Revoke(r.Context(), e.Asked(r, request))
 	if err != nil {
-		_, detail := problem.Describe(err)
-		return dashboard.Revoked{}, errors.New(detail)
+		return dashboard.Revoked{}, err
 	}
 	return dashboard.Revoked{Receipt: out.Receipt, Confirmed: out.Confirmed}, nil
 }

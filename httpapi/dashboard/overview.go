@@ -24,6 +24,8 @@ type head struct {
 	Links                         []Link
 	Live                          string // path of the stream of fragments; "" if there is none
 	Refresh                       bool   // The page reloads itself if JavaScript is off.
+	Address                       string // where a GET shows the page again; "" if the page's own address does
+	KeepsText                     bool   // The browser keeps the text in the page's fields across loads.
 }
 
 func (d *Dashboard) head(title, operator string) head {
@@ -68,6 +70,7 @@ type state struct {
 	Fleet      *fleet // nil: nobody may follow this node
 	Map        clusterMap
 	Members    []memberRow
+	HasOffsets bool // Some member's clock is noticeably off.
 	Matrix     matrix
 	Scopes     []scopeRow
 	Suspended  int // the number of suspended users; -1 if the node cannot count them
@@ -98,8 +101,9 @@ type tile struct{ Name, Value, Note string }
 
 type memberRow struct {
 	engine.Member
-	Class string
-	Bar   float64 // the length of the staleness bar, from 0 to 100
+	Class  string
+	Bar    float64 // the length of the staleness bar, from 0 to 100
+	Offset string  // how far the member's clock is ahead; "" if that cannot matter
 }
 
 type scopeRow struct {
@@ -126,6 +130,7 @@ func (d *Dashboard) look(now time.Time) state {
 		row := rowOf(st, m)
 		bad[m.Origin] = row.Class == "one-way"
 		s.Members = append(s.Members, row)
+		s.HasOffsets = s.HasOffsets || row.Offset != ""
 	}
 	s.Health, s.Follows, s.Fleet = healthOf(st.Ready, s.Problems), st.Follows, fleetOf(st)
 	s.Map, s.Matrix = newMap(st, bad), matrixOf(st)
@@ -152,7 +157,7 @@ func lastMinute(rates []bin, scope rescind.Scope) string {
 }
 
 func rowOf(st engine.Status, m engine.Member) memberRow {
-	row := memberRow{Member: m, Class: string(m.State)}
+	row := memberRow{Member: m, Class: string(m.State), Offset: showOffset(m.ClockSkew, m.ClockSkewError)}
 	if m.State == engine.MemberAlive && (!m.Known || m.Staleness > diagnosis.StaleLimit(st)) {
 		row.Class = "one-way"
 	}

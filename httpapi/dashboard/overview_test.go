@@ -64,22 +64,24 @@ func overviewWith(t *testing.T, change func(*engine.Status)) string {
 	return strings.Join(newDashboard(t, n, t.Context()).render(time.Now()), "\n")
 }
 
-func TestOverviewShowsNoClockOffsetWithinItsError(t *testing.T) {
+func TestOverviewShowsOnlyAClockOffsetThatCanMatter(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
 		offset, margin time.Duration
 		want           string
 	}{
-		{offset: 0, margin: 0, want: "none found"},
-		{offset: 64 * ms, margin: 65 * ms, want: "none found"},
-		{offset: -65 * ms, margin: 65 * ms, want: "none found"},
-		{offset: 66 * ms, margin: 65 * ms, want: "66 ms ± 65 ms"},
-		{offset: -200 * ms, margin: 65 * ms, want: "-200 ms ± 65 ms"},
+		{offset: 0, margin: 0},
+		{offset: 8060 * time.Microsecond, margin: 8050 * time.Microsecond},
+		{offset: -999 * ms, margin: 0},
+		{offset: 5000 * ms, margin: 4500 * ms},
+		{offset: 1500 * ms, margin: 65 * ms, want: "1.5 s ± 65 ms"},
+		{offset: -1500 * ms, margin: 65 * ms, want: "-1.5 s ± 65 ms"},
 	} {
 		page := overviewWith(t, func(st *engine.Status) {
-			st.Members = []engine.Member{{Name: "b", ClockSkew: c.offset, ClockSkewError: c.margin}}
+			st.Members = []engine.Member{{Name: "b", ClockSkew: c.offset, ClockSkewError: c.margin}, {Name: "c"}}
 		})
-		if !strings.Contains(page, `"Clock ahead by" class="number">`+c.want+"<") {
+		isShown := strings.Contains(page, `"Clock ahead by" class="number">`+c.want+"<")
+		if c.want != "" && !isShown || c.want == "" && strings.Contains(page, "Clock") {
 			t.Errorf("the overview does not show %v ± %v as %q", c.offset, c.margin, c.want)
 		}
 	}

@@ -20,7 +20,6 @@ const (
 
 	idleTimeout = time.Hour // without a request; an open stream does not count
 	hardTimeout = 12 * time.Hour
-	planTimeout = 10 * time.Minute // from a summary to its confirmation
 )
 
 // sessions holds the operators' sessions. The zero value is empty.
@@ -36,15 +35,8 @@ type sessionKey [sha256.Size]byte
 type session struct {
 	operator    Operator
 	begun, seen time.Time
-	proposed    *proposal // nil: nothing waits for a confirmation
-	why         string    // why the session has ended; "" while it lasts
-}
-
-// proposal is a plan whose summary was shown. The ticket distinguishes it from a plan in another tab.
-type proposal struct {
-	plan   Plan
-	ticket string
-	at     time.Time
+	submissions []*submission // the latest last
+	why         string        // why the session has ended; "" while it lasts
 }
 
 // ended reports whether the session is over, and notes why.
@@ -113,31 +105,6 @@ func (s *sessions) whyEnded(id string) string {
 	}
 	return "This node does not know your session: the node has restarted, you signed in at another node, or too many " +
 		"others have signed in since."
-}
-
-// propose keeps p in place of the session's last plan, and returns the ticket that confirms it.
-func (s *sessions) propose(id string, p Plan, now time.Time) string {
-	ticket := rand.Text()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if found := s.byID[sha256.Sum256([]byte(id))]; found != nil {
-		found.proposed = &proposal{p, ticket, now}
-	}
-	return ticket
-}
-
-// confirm returns the plan of a ticket only once, because reloading a receipt must not log out a user who has logged in
-// since.
-func (s *sessions) confirm(id, ticket string, now time.Time) (Plan, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	found := s.byID[sha256.Sum256([]byte(id))]
-	if found == nil || found.proposed == nil || found.proposed.ticket != ticket {
-		return Plan{}, false
-	}
-	p := found.proposed
-	found.proposed = nil
-	return p.plan, now.Sub(p.at) <= planTimeout
 }
 
 func (s *sessions) close(id string) {

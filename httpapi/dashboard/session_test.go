@@ -72,26 +72,3 @@ func TestSessionsAreBounded(t *testing.T) {
 		}
 	}
 }
-
-// TestOnlyTheSummaryThatWasShownIsConfirmed: by its own session, once, and in time.
-func TestOnlyTheSummaryThatWasShownIsConfirmed(t *testing.T) {
-	var s sessions
-	now := time.Unix(1_800_000_000, 0)
-	ada, bob := s.open(operator("ada"), now), s.open(operator("bob"), now)
-	first, second := s.propose(ada, Plan{}, now), s.propose(ada, Plan{}, now)
-	old := s.propose(bob, Plan{}, now.Add(-planTimeout-1))
-	for _, c := range []struct {
-		name, session, ticket string
-		want                  bool
-	}{
-		{"replaced", ada, first, false},
-		{"of another session", bob, second, false},
-		{"expired", bob, old, false},
-		{"the latest", ada, second, true},
-		{"again", ada, second, false},
-	} {
-		if _, ok := s.confirm(c.session, c.ticket, now); ok != c.want {
-			t.Errorf("%s: confirmed: %t", c.name, ok)
-		}
-	}
-}

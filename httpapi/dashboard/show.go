@@ -59,10 +59,14 @@ func showTraffic(messages, bytes uint64) string {
 	return showCount(messages) + " " + unit + " (" + showBytes(bytes) + ")"
 }
 
-// showOffset writes the offset of a clock. An offset within the margin of its measurement may as well be zero.
+// noticeableOffset is the least offset of a clock that can matter, because most issuers date tokens in whole seconds.
+const noticeableOffset = time.Second
+
+// showOffset writes the offset of a clock. It returns "" unless the offset is noticeable even without the margin of its
+// measurement.
 func showOffset(offset, margin time.Duration) string {
-	if offset.Abs() <= margin {
-		return "none found"
+	if offset.Abs()-margin < noticeableOffset {
+		return ""
 	}
 	return telemetry.FormatDuration(offset) + " ± " + telemetry.FormatDuration(margin)
 }
@@ -79,3 +83,19 @@ func short(s string, runes int) string {
 	}
 	return string(r[:runes-1]) + "…"
 }
+
+// quote puts an identifier in quotes, as it was typed. Only characters that nobody could see are escaped.
+func quote(id string) string {
+	var out strings.Builder
+	for _, r := range id {
+		if strconv.IsPrint(r) {
+			out.WriteRune(r)
+		} else {
+			out.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	return `"` + out.String() + `"`
+}
+
+// sentence ends text with one full stop.
+func sentence(text string) string { return strings.TrimSuffix(text, ".") + "." }

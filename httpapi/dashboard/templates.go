@@ -12,24 +12,25 @@ import (
 	"rescind/internal/telemetry"
 )
 
-//go:embed pages style.css script.js
+//go:embed pages style.css script.js forms.js
 var files embed.FS
 
 const (
-	stylePath  = "/dashboard/style.css"
-	scriptPath = "/dashboard/script.js"
+	stylePath       = "/dashboard/style.css"
+	scriptPath      = "/dashboard/script.js"
+	formsScriptPath = "/dashboard/forms.js"
 )
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"duration": telemetry.FormatDuration,
 	"count":    showCount[uint64],
 	"traffic":  showTraffic,
-	"offset":   showOffset,
 	"time":     showTime,
 	"clock":    showClock,
 	"millis":   func(m rescind.Millis) string { return showTime(m.Time()) },
 	"short":    func(s string) string { return short(s, 60) },
 	"share":    share,
+	"quote":    quote,
 }).ParseFS(files, "pages/*.html"))
 
 // share returns the length of the bar for d, from 0 to 100. The longest bar stands for slowest seconds.

@@ -70,7 +70,7 @@ func windowChart(now time.Time, bounds []time.Duration, bins []bin) chart {
 	}
 	_, n := quantile(bounds, all, 0.5)
 	if n == 0 {
-		c.Empty = "this node accepted no logouts in the last 10 minutes"
+		c.Empty = "no acknowledgements in the last 10 minutes"
 		c.Summary = c.Empty
 		return c
 	}
@@ -113,7 +113,7 @@ func distributionChart(h engine.Histogram, lately []uint64) chart {
 	}
 	slices.Reverse(c.Legend)
 	if len(c.Legend) == 0 {
-		c.Empty = "no logout has been acknowledged yet"
+		c.Empty = "no acknowledgements since the start"
 		c.Summary = c.Empty
 		return c
 	}

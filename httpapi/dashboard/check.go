@@ -1,0 +1,79 @@
+package dashboard
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"rescind/internal/userfile"
+	"rescind/token"
+)
+
+// checkView is the page of the form that explains a token.
+type checkView struct {
+	head
+	Failure     string
+	AsRefresh   bool // the token is checked as a refresh route does
+	Explanation *token.Explanation
+	Verdict     string
+	Class       string
+	Reason      string
+}
+
+func (d *Dashboard) checkPage(w http.ResponseWriter, _ *http.Request, o Operator) {
+	write(w, http.StatusOK, "check.html", checkView{head: d.head("Check a token", o.Name)})
+}
+
+func (d *Dashboard) check(w http.ResponseWriter, r *http.Request, o Operator) {
+	view := checkView{head: d.head("Check a token", o.Name)}
+	err := r.ParseForm()
+	view.AsRefresh = r.PostFormValue("require_type") == "refresh" && d.cfg.ExplainRefresh != nil
+	raw := userfile.Token(r.PostFormValue("token"))
+	switch {
+	case err != nil:
+		view.Failure = errUnreadableForm.Error()
+	case raw == "":
+		view.Failure = "paste a token"
+	}
+	if view.Failure != "" {
+		write(w, http.StatusUnprocessableEntity, "check.html", view)
+		return
+	}
+
+	explain := d.cfg.Explain
+	if view.AsRefresh {
+		explain = d.cfg.ExplainRefresh
+	}
+	e := explain(raw)
+	view.Explanation = &e
+	view.Verdict, view.Reason = verdictOf(e.Err)
+	view.Class = classOfStatus(token.Status(e.Err))
+	write(w, http.StatusOK, "check.html", view)
+}
+
+// verdictOf says what /v1/check answers, and why.
+func verdictOf(err error) (verdict, reason string) {
+	if refusal, ok := errors.AsType[*token.Error](err); ok {
+		reason = refusal.Reason
+	}
+	switch status := token.Status(err); status {
+	case http.StatusOK:
+		return "Accepted: 200",
+			"the token's format, signature, claims and times are valid, and this node has no revocation that covers it"
+	case http.StatusServiceUnavailable:
+		return "Cannot be checked right now: 503", reason
+	default:
+		return fmt.Sprint("Rejected: ", status), reason
+	}
+}
+
+// classOfStatus returns the CSS class for the answer to a check.
+func classOfStatus(status int) string {
+	switch status {
+	case http.StatusOK:
+		return "alive"
+	case http.StatusServiceUnavailable:
+		return "one-way"
+	}
+	return "silent"
+}

@@ -1,0 +1,18 @@
+// Keeps forms intact across reloads and Back. The pages work without this script, but a browser then offers to send a
+// form again, and loses text that was not submitted.
+"use strict";
+
+{
+  // The page answers a POST, or is an empty form. A GET of this address shows it again, as it is by then.
+  const address = document.currentScript.dataset.address;
+  if (address) history.replaceState(null, "", address);
+
+  // Back may restore a page from the browser's memory, such as a summary that has been confirmed since.
+  addEventListener("pageshow", (event) => event.persisted && location.reload());
+
+  // The playground has many forms, and each of them loads the page again.
+  for (const input of document.querySelectorAll("input[data-keep]")) {
+    input.value = sessionStorage.getItem(input.id) ?? input.value;
+    addEventListener("pagehide", () => sessionStorage.setItem(input.id, input.value));
+  }
+}
