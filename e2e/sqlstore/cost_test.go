@@ -113,9 +113,12 @@ func (l longTables) callsFor(row int64) []statementCall {
 	digest, data, key := []byte(keyOf(row)), []byte("data"), []byte("key")
 	id := keyOf(row)
 	var nodes, ids []any
+	var digests, values sqldb.List
 	for i := range int64(128) {
 		nodes = append(nodes, row+1+i)
 		ids = append(ids, keyOf(row+1+i))
+		digests = append(digests, []byte(keyOf(row+1+i)))
+		values = append(values, row)
 	}
 	return []statementCall{
 		{pattern: `^INSERT INTO rescind_log`, args: []any{row, data, key}},
@@ -130,9 +133,10 @@ func (l longTables) callsFor(row int64) []statementCall {
 		{pattern: `^SELECT node, .* node IN `, args: nodes[:24], columns: 3},
 		{pattern: `^DELETE FROM rescind_peers`, args: []any{row}},
 
-		{pattern: `^INSERT INTO rescind_claims|SET value = \$3`, args: []any{digest, row, one, row}},
-		{pattern: `^SELECT value, `, args: []any{digest}, columns: 2},
-		{pattern: `rescind_claims .* AND nonce = `, args: []any{digest, one}},
+		{pattern: `^INSERT INTO rescind_claims .* AS batch`, args: []any{sqldb.Table{digests, values, values}, one}},
+		{pattern: `^INSERT INTO rescind_claims|SET value = CAST`, args: []any{digests, one, values, values}},
+		{pattern: `^SELECT digest, `, args: []any{digests}, columns: 3},
+		{pattern: `rescind_claims .* AND nonce = `, args: []any{digests, int64(2)}},
 		{pattern: `^SELECT expires, `, args: []any{row}, columns: 2},
 		{pattern: `^DELETE FROM rescind_claims .* digest <= `, args: []any{row, one, keyOf(l.deleteUpTo)}},
 		{pattern: `^DELETE FROM rescind_claims`, args: []any{row}},

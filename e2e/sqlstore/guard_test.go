@@ -38,7 +38,7 @@ import (
 var secret = []byte("0123456789abcdefghijklmnopqrstuvwxyz")
 
 // openGuard opens a guard as an application does, with the cluster key and the given variables.
-func openGuard(t *testing.T, db *sql.DB, variables ...string) (*guard.Guard, *logbook, error) {
+func openGuard(t testing.TB, db *sql.DB, variables ...string) (*guard.Guard, *logbook, error) {
 	environ := map[string]string{"RESCIND_CLUSTER_KEY": base64.StdEncoding.EncodeToString(clusterKey)}
 	for _, pair := range variables {
 		name, value, _ := strings.Cut(pair, "=")

@@ -90,7 +90,7 @@ func (l login) hasSessions(t *testing.T) bool {
 const adminToken = "an-admin-token-for-tests"
 
 // serve runs 'rescind serve' in this process, and waits until it is ready.
-func serve(t *testing.T, urlFile string, args ...string) *server.Service {
+func serve(t testing.TB, urlFile string, args ...string) *server.Service {
 	tokenFile := filepath.Join(t.TempDir(), "admin.token")
 	fixtures.ReplaceFile(t, tokenFile, adminToken)
 	loader := config.Loader{

@@ -3,15 +3,13 @@ package sqldb
 import (
 	"context"
 	"database/sql"
-	"encoding/hex"
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 )
 
 // SQL is one statement in both dialects. In both, its parameters are $1, $2 and so on. A statement with parameters must
-// contain no other dollar sign. An argument is an int64, a []byte or a string.
+// contain no other dollar sign. An argument is an int64, a []byte, a string, a List or a Table.
 type SQL struct{ Postgres, MySQL string }
 
 // These are parts of statements.
@@ -171,33 +169,4 @@ func (s *Server) qualify(text string) string {
 		return text
 	}
 	return tableName.ReplaceAllString(text, "${1}"+s.schema+".${2}")
-}
-
-// bind returns the text and the parameters of a statement. With parameters, the MySQL driver would prepare, run and
-// close each statement, whereas literals need one round trip. A literal consists of digits, and so needs no escaping.
-func (s *Server) bind(text string, args []any) (_ string, parameters []any) {
-	if s.IsPostgres || len(args) == 0 {
-		return text, args
-	}
-	parts := strings.Split(text, "$")
-	b := []byte(parts[0])
-	for _, part := range parts[1:] {
-		rest := strings.TrimLeft(part, "0123456789")
-		number, _ := strconv.Atoi(part[:len(part)-len(rest)])
-		b = appendLiteral(b, args[number-1])
-		b = append(b, rest...)
-	}
-	return string(b), nil
-}
-
-// appendLiteral appends a MySQL literal. A string becomes binary, so that it compares by its bytes.
-func appendLiteral(b []byte, arg any) []byte {
-	switch arg := arg.(type) {
-	case string:
-		return appendLiteral(b, []byte(arg))
-	case []byte:
-		b = hex.AppendEncode(append(b, "X'"...), arg)
-		return append(b, '\'')
-	}
-	return strconv.AppendInt(b, arg.(int64), 10)
 }

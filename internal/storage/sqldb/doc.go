@@ -38,6 +38,7 @@
 //	shared.go       what all users of one *sql.DB share
 //	size.go         finds the size of a pgxpool
 //	dialect.go      finds out what the server is, and adapts a statement to it
+//	arguments.go    passes the arguments of a statement
 //	connections.go  borrows connections, and replaces those that a failover has spoiled
 //	backlog.go      holds statements back while abandoned ones go on at the server
 //	label.go        labels statements, and finds them at the server

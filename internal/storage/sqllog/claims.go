@@ -1,27 +1,32 @@
 package sqllog
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"rescind"
-	"rescind/internal/retry"
-	"rescind/internal/storage/sqldb"
 )
 
-// claimTimeout limits the wait for a decision. It is far below the margin by which a claim outlives its token.
-const claimTimeout = 5 * time.Second
+const (
+	// claimTimeout limits the wait for a decision. It is far below the margin by which a claim outlives its token.
+	claimTimeout = 5 * time.Second
+
+	// maxBatch is how many claims can share a statement.
+	maxBatch = 128
+)
 
 // claim is a request to decide the use of a one-time token, or the value of a counter.
 type claim struct {
 	record rescind.Record
+	digest []byte // This is the key of the claim's row.
 	caller context.Context
 
-	// nonce marks the claim's row. If an answer is lost, it shows the next attempt that the stored claim is its own.
-	nonce int64
+	outcome *decision // Only decideClaims uses this field. It is nil until the claim is decided.
 
 	// The channel has no buffer, so a successful send proves that the caller has the decision.
 	decided chan decision
@@ -32,6 +37,26 @@ type decision struct {
 	hasWon bool
 	winner rescind.Millis
 	err    error
+}
+
+func (c *claim) isCounter() bool {
+	_, isCounter := c.record.Counter()
+	return isCounter
+}
+
+// losesTo reports whether a row with the given value refuses c.
+func (c *claim) losesTo(held rescind.Millis) bool {
+	return !c.isCounter() || c.record.IssuedBefore <= held
+}
+
+// deliver hands a decision to the caller. It returns false if the caller has gone.
+func (c *claim) deliver(d decision) bool {
+	select {
+	case c.decided <- d:
+		return true
+	case <-c.caller.Done():
+		return false
+	}
 }
 
 // Claim tries to store r, which records a one-time token's use or a counter's value. A use wins if it is the token's
@@ -48,12 +73,7 @@ func (l *Log) Claim(ctx context.Context, r rescind.Record) (hasWon bool, winner 
 	limited, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
 	explainEnd := func() error { return cmp.Or(ctx.Err(), l.db.ExplainDelay()) }
-	c := claim{
-		record:  r,
-		caller:  limited,
-		nonce:   rand.Int64() | 1, // The nonce 0 marks a counter whose claim was withdrawn.
-		decided: make(chan decision),
-	}
+	c := &claim{record: r, digest: r.Digest.Append(nil), caller: limited, decided: make(chan decision)}
 	select {
 	case l.claims <- c:
 	case <-limited.Done():
@@ -80,106 +100,108 @@ func (l *Log) Claim(ctx context.Context, r rescind.Record) (hasWon bool, winner 
 	return d.hasWon, d.winner, nil
 }
 
-// decideClaims decides claims until ctx ends. It decides one at a time, so that a commit waits behind at most one
-// claim's statement, and so that a retry comes after the withdrawal of its predecessor.
+// decideClaims decides claims until ctx ends. Claims that wait at the same time share their statements. It decides one
+// batch at a time, so that a commit waits behind at most one statement, and so that a retry comes after the withdrawal
+// of its predecessor.
 func (l *Log) decideClaims(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
+		case first := <-l.claims:
+			l.answerAll(ctx, l.withWaiting(first))
+		}
+	}
+}
+
+// withWaiting returns first, and the claims that wait behind it.
+func (l *Log) withWaiting(first *claim) []*claim {
+	claims := []*claim{first}
+	for len(claims) < maxBatch {
+		select {
 		case c := <-l.claims:
-			l.answer(ctx, c)
+			claims = append(claims, c)
+		default:
+			return claims
 		}
+	}
+	return claims
+}
+
+// answerAll answers claims in as few batches as it can. A claim that loses to the row of an earlier batch needs no
+// statement, so a flood of one token does not hold up the others.
+func (l *Log) answerAll(ctx context.Context, waiting []*claim) {
+	rows := map[rescind.Digest]rescind.Millis{}
+	for len(waiting) > 0 {
+		var batch, later []*claim
+		for _, c := range waiting {
+			held, isHeld := rows[c.record.Digest]
+			switch {
+			case c.caller.Err() != nil: // Nothing is stored, so nothing needs to be withdrawn.
+			case isHeld && c.losesTo(held):
+				c.deliver(decision{winner: held})
+			case c.fits(batch):
+				batch = append(batch, c)
+			default:
+				later = append(later, c)
+			}
+		}
+
+		for _, c := range l.answer(ctx, batch) {
+			rows[c.record.Digest] = c.outcome.winner
+		}
+		waiting = later
 	}
 }
 
-// answer decides a claim, and withdraws it unless its caller learns that it has won. Nobody has then acted on it.
-func (l *Log) answer(ctx context.Context, c claim) {
-	wanted, cancel := context.WithCancel(c.caller)
+// fits reports whether c can join a batch, which has only uses or only counters, and no digest twice.
+func (c *claim) fits(batch []*claim) bool {
+	isTwin := func(other *claim) bool { return other.record.Digest == c.record.Digest }
+	return len(batch) == 0 || (c.isCounter() == batch[0].isCounter() && !slices.ContainsFunc(batch, isTwin))
+}
+
+// answer decides a batch, and returns the claims whose outcome is final. It withdraws each claim that may be stored,
+// unless its caller learns that it has won. Nobody has then acted on it.
+func (l *Log) answer(ctx context.Context, batch []*claim) (final []*claim) {
+	// All replicas lock the rows in this order, so their statements do not deadlock.
+	slices.SortFunc(batch, func(a, b *claim) int { return bytes.Compare(a.digest, b.digest) })
+
+	wanted, cancel := whileAnyWaits(ctx, batch)
 	defer cancel()
-	stop := context.AfterFunc(ctx, cancel)
-	defer stop()
+	nonce := newNonce()
+	err := l.decide(wanted, batch, nonce)
 
-	d := l.decide(wanted, c)
-	isDelivered := false
-	select {
-	case c.decided <- d:
-		isDelivered = true
-	case <-c.caller.Done():
+	var unused []*claim
+	for _, c := range batch {
+		d := *cmp.Or(c.outcome, &decision{err: err})
+		if isDelivered := c.deliver(d); d.err != nil || (d.hasWon && !isDelivered) {
+			unused = append(unused, c)
+		} else {
+			final = append(final, c)
+		}
 	}
-	if d.err != nil || (d.hasWon && !isDelivered) {
-		l.withdraw(ctx, c)
+	if len(unused) > 0 {
+		l.withdraw(ctx, unused, nonce)
 	}
+	return final
 }
 
-// decide repeats tryClaim until it has an outcome or ctx ends.
-func (l *Log) decide(ctx context.Context, c claim) decision {
-	pauses := retry.Backoff(50*time.Millisecond, maxPause)
-	for {
-		d := l.tryClaim(ctx, c)
-		if d.err == nil || NeedsOperator(d.err) {
-			return d
-		}
-		if !retry.Pause(ctx, pauses.NextBackOff()) {
-			return d
-		}
+// whileAnyWaits returns a context that also ends when the callers of all claims have gone.
+func whileAnyWaits(ctx context.Context, claims []*claim) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	var gone atomic.Int32
+	var stops []func() bool
+	for _, c := range claims {
+		stops = append(stops, context.AfterFunc(c.caller, func() {
+			if int(gone.Add(1)) == len(claims) {
+				cancel()
+			}
+		}))
 	}
-}
-
-func (l *Log) tryClaim(ctx context.Context, c claim) decision {
-	r := c.record
-	digest := r.Digest.Append(nil)
-	value := int64(r.IssuedBefore)
-	expires := r.ExpiresAt.Add(rescind.RetentionMargin).Time().Unix() + 1
-
-	writes := []statement{insertClaim}
-	_, isCounter := r.Counter()
-	if isCounter {
-		writes = []statement{raiseClaim, insertClaim}
-	}
-	for _, s := range writes {
-		changed, err := l.write(ctx, s, digest, value, c.nonce, expires)
-		if err != nil {
-			return decision{err: err}
+	return ctx, func() {
+		for _, stop := range stops {
+			stop()
 		}
-		if changed > 0 {
-			return decision{hasWon: true, winner: r.IssuedBefore}
-		}
-	}
-
-	var held, heldNonce int64
-	exists, err := l.lookUp(ctx, readClaim, []any{digest}, &held, &heldNonce)
-	switch {
-	case err != nil:
-		return decision{err: err}
-	case !exists, isCounter && held < value:
-		return decision{err: sqldb.ErrConflict} // The row has changed between the statements.
-	}
-	return decision{hasWon: heldNonce == c.nonce, winner: rescind.Millis(held)}
-}
-
-// withdraw undoes a claim if it is stored. A counter goes back by one, which frees its value and no earlier one that
-// has won.
-func (l *Log) withdraw(ctx context.Context, c claim) {
-	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
-	defer cancel()
-	undo := releaseClaim
-	if _, isCounter := c.record.Counter(); isCounter {
-		undo = lowerClaim
-	}
-
-	pauses := retry.Backoff(50*time.Millisecond, maxPause)
-	for {
-		// Unlike Log.write, this does not take a conflict for success. On Galera, a conflict rolls the statement back.
-		err := l.writing.do(ctx, func() error {
-			_, err := l.db.exec(ctx, undo, c.record.Digest.Append(nil), c.nonce)
-			return err
-		})
-		if err == nil || NeedsOperator(err) {
-			return
-		}
-		if !retry.Pause(ctx, pauses.NextBackOff()) {
-			return
-		}
+		cancel()
 	}
 }

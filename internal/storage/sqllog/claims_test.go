@@ -3,7 +3,10 @@ package sqllog
 import (
 	"context"
 	"errors"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind"
@@ -19,7 +22,7 @@ func TestClaimSurvivesALostAnswer(t *testing.T) {
 		second := w.start()
 		use := storetest.Record(1, rescind.MillisOf(time.Now().Add(time.Hour)))
 		use.IssuedBefore = rescind.Use{At: rescind.MillisOf(time.Now())}.IssuedBefore()
-		w.change(func() { first.lose = insertClaim })
+		w.change(func() { first.lose = insertClaims })
 		for i, n := range []*node{first, second, first} {
 			if hasWon, winner, err := n.Claim(t.Context(), use); hasWon != (i == 0) || winner != use.IssuedBefore {
 				t.Errorf("claim %d: %v, %v, %v", i, hasWon, winner, err)
@@ -114,4 +117,121 @@ func TestClaimOfACallerThatHasGoneBlamesNoDatabase(t *testing.T) {
 			}
 		}
 	})
+}
+
+// numbered returns r with the digest of another token or session.
+func numbered(r rescind.Record, number int) rescind.Record {
+	r.Digest = recordfmt.MakeDigest(r.Digest.Scope(), uint64(number), 0)
+	return r
+}
+
+// Each of 1,000 links and refreshes arrives three times at once, at two replicas.
+func TestSimultaneousClaimsShareTheirStatements(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		replicas := []*node{w.start(), w.start()}
+		var statements int
+		for _, n := range replicas {
+			w.change(func() {
+				n.latency = 10 * time.Millisecond
+				n.after = func(ran statement) {
+					if insertClaims <= ran && ran <= lowerClaims {
+						statements++
+					}
+				}
+			})
+		}
+
+		kinds := []rescind.Record{useOf(time.Hour), counterAt(4)}
+		winners := make([]atomic.Int32, 1000)
+		var callers sync.WaitGroup
+		for i := range 3 * len(winners) {
+			callers.Go(func() {
+				number := i / 3
+				hasWon, _, err := replicas[i%2].Claim(t.Context(), numbered(kinds[number%2], number))
+				if err != nil {
+					t.Errorf("claim %d fails: %v", i, err)
+				}
+				if hasWon {
+					winners[number].Add(1)
+				}
+			})
+		}
+		callers.Wait()
+
+		for number := range winners {
+			if count := winners[number].Load(); count != 1 {
+				t.Errorf("token %d has %d winners, want one", number, count)
+			}
+		}
+		w.change(func() {
+			if statements > 300 {
+				t.Errorf("3,000 claims take %d statements, want at most 300", statements)
+			}
+		})
+	})
+}
+
+func TestFloodOfOneTokenTakesFewStatements(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		n := w.start()
+		w.change(func() { n.latency = 10 * time.Millisecond }) // A statement for each claim would take 20 s.
+		use := useOf(time.Hour)
+		var winners atomic.Int32
+		var callers sync.WaitGroup
+		for range 2000 {
+			callers.Go(func() {
+				hasWon, winner, err := n.Claim(t.Context(), use)
+				if err != nil || winner != use.IssuedBefore {
+					t.Errorf("a claim ends with the winner %v and the error %v", winner, err)
+				}
+				if hasWon {
+					winners.Add(1)
+				}
+			})
+		}
+		callers.Wait()
+		if count := winners.Load(); count != 1 {
+			t.Errorf("%d claims win, want one", count)
+		}
+	})
+}
+
+// The first caller of a batch gives up while the answer is under way.
+func TestCallerThatGivesUpHarmsNoOtherOfItsBatch(t *testing.T) {
+	for name, newRecord := range map[string]func() rescind.Record{
+		"uses":     func() rescind.Record { return useOf(time.Hour) },
+		"counters": func() rescind.Record { return counterAt(5) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				n := w.start()
+				r := newRecord()
+				var callers sync.WaitGroup
+				send := func(number int, patience time.Duration, wantWin bool) {
+					callers.Go(func() {
+						ctx, cancel := context.WithTimeout(t.Context(), patience)
+						defer cancel()
+						if hasWon, _, err := n.Claim(ctx, numbered(r, number)); hasWon != wantWin {
+							t.Errorf("a claim of token %d ends with %v, %v; want %v", number, hasWon, err, wantWin)
+						}
+					})
+					synctest.Wait()
+				}
+
+				w.change(func() { n.claimLatency = 100 * time.Millisecond })
+				send(1, time.Minute, true) // The following claims wait behind this one.
+				time.Sleep(50 * time.Millisecond)
+				w.change(func() { n.claimLatency = 2 * time.Second })
+				send(2, 500*time.Millisecond, false)
+				send(3, time.Minute, true)
+				send(3, time.Minute, false)
+				send(2, time.Minute, true)
+				callers.Wait()
+
+				if n.wins(numbered(r, 2)) || n.wins(numbered(r, 3)) {
+					t.Error("a token wins twice")
+				}
+			})
+		})
+	}
 }

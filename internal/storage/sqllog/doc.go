@@ -62,5 +62,6 @@
 //	recovery.go            notices what the database has lost, and writes it back
 //	orphans.go             stores the records that peers have delivered, if their authors do not
 //	compact.go             replaces old rows with a copy of the list
-//	claims.go              decides the first use of a one-time token
+//	claims.go              gathers the uses of one-time tokens, and the values of counters, into batches
+//	claimrows.go           decides such a batch in the table
 package sqllog

@@ -82,7 +82,7 @@ type Log struct {
 	recovery  recovery
 	unlogged  unlogged
 	wake      chan struct{} // A signal makes the maintenance run at once.
-	claims    chan claim
+	claims    chan *claim
 
 	closed  context.Context
 	close   context.CancelCauseFunc
@@ -109,7 +109,7 @@ func open(cfg Config, db database) *Log {
 		writing:  make(lane, 1),
 		wake:     make(chan struct{}, 1),
 		unlogged: unlogged{added: make(chan struct{}, 1)},
-		claims:   make(chan claim),
+		claims:   make(chan *claim),
 		settings: ownSettings{recording: make(lane, 1)},
 		appends:  telemetry.NewHistogram(durable.SyncBounds),
 	}

@@ -157,7 +157,7 @@ func (n *node) run(ctx context.Context, s statement, args []any) (changed int64,
 			changed, rows, err = n.world.run(s, args)
 			n.rowsRead += len(rows)
 		}
-		if (s == insertClaim || s == raiseClaim) && changed > 0 && n.claimLatency > 0 {
+		if (s == insertClaims || s == raiseClaims) && changed > 0 && n.claimLatency > 0 {
 			wait = n.claimLatency
 			n.claimLatency = 0
 		}

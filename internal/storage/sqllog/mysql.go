@@ -20,7 +20,11 @@ const mysqlReadPeers = `SELECT node, data, ` + sqldb.MySQLNowMillis + ` FROM res
 const (
 	mysqlExpiredClaims = `FROM rescind_claims WHERE cluster = $1 AND expires < LEAST($2, UNIX_TIMESTAMP())`
 	mysqlOldestStep    = ` ORDER BY expires, digest LIMIT ` + stepText
+	mysqlOfDigests     = ` WHERE cluster = $1 AND digest IN ($2) AND `
 )
+
+// mysqlOfClaim returns the entry of a list of numbers that belongs to the row's digest.
+func mysqlOfClaim(list string) string { return `CAST(ELT(FIELD(digest, $2), ` + list + `) AS SIGNED)` }
 
 var mysql = map[statement]string{
 	readCluster: `SELECT format, id, key_check, clock, UNIX_TIMESTAMP() FROM rescind_clusters
@@ -67,14 +71,15 @@ var mysql = map[statement]string{
 	deletePeer:    `DELETE FROM rescind_peers WHERE cluster = $1 AND node = $2`,
 	deletePeers:   `DELETE FROM rescind_peers WHERE cluster = $1 AND (node = $2 OR expires < UNIX_TIMESTAMP())`,
 
-	insertClaim: `INSERT INTO rescind_claims (cluster, digest, value, nonce, expires)
-		SELECT $1, $2, $3, $4, $5 FROM DUAL WHERE ` + sqldb.MySQLCommits,
-	raiseClaim: `UPDATE rescind_claims SET value = $3, nonce = $4, expires = GREATEST(expires, $5)
-		WHERE cluster = $1 AND digest = $2 AND value < $3 AND ` + sqldb.MySQLCommits,
-	readClaim:    `SELECT value, nonce FROM rescind_claims WHERE cluster = $1 AND digest = $2 AND ` + sqldb.MySQLIsPrimary,
-	releaseClaim: `DELETE FROM rescind_claims WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
-	lowerClaim: `UPDATE rescind_claims SET value = value - 1, nonce = 0
-		WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
+	// This insert takes the three lists as one sqldb.Table. IGNORE would skip the existing rows, but hide other errors.
+	insertClaims: `INSERT INTO rescind_claims (cluster, nonce, digest, value, expires)
+		SELECT $1, $3, batch.* FROM ($2) AS batch WHERE ` + sqldb.MySQLCommits,
+	raiseClaims: `UPDATE rescind_claims
+		SET value = ` + mysqlOfClaim(`$4`) + `, nonce = $3, expires = GREATEST(expires, ` + mysqlOfClaim(`$5`) + `)` +
+		mysqlOfDigests + `value < ` + mysqlOfClaim(`$4`) + ` AND ` + sqldb.MySQLCommits,
+	readClaims:    `SELECT digest, value, nonce FROM rescind_claims` + mysqlOfDigests + sqldb.MySQLIsPrimary,
+	releaseClaims: `DELETE FROM rescind_claims` + mysqlOfDigests + `nonce = $3`,
+	lowerClaims:   `UPDATE rescind_claims SET value = value - 1, nonce = 0` + mysqlOfDigests + `nonce = $3`,
 	// In spite of its limit, a DELETE reads and locks the whole table once many rows have expired. So a query finds one
 	// step, and deleteClaims takes that step's last row as its last arguments. A join would fail with sql_safe_updates.
 	readExpired: `SELECT expires, digest ` + mysqlExpiredClaims + ` AND ` + sqldb.MySQLIsPrimary + mysqlOldestStep,

@@ -60,6 +60,9 @@ func (p pool) exec(ctx context.Context, s statement, args ...any) (int64, error)
 		return p.insertCutover(ctx, server)
 	case s == appendRow && !server.IsPostgres:
 		return p.appendInMySQL(ctx, args)
+	case s == insertClaims && !server.IsPostgres:
+		digests, nonce, values, expiries := args[0], args[1], args[2], args[3]
+		args = []any{sqldb.Table{digests.(sqldb.List), values.(sqldb.List), expiries.(sqldb.List)}, nonce}
 	case s == deleteClaims && !server.IsPostgres:
 		var lastExpiry int64
 		var lastDigest []byte

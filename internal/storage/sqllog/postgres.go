@@ -16,6 +16,16 @@ CREATE INDEX IF NOT EXISTS rescind_claims_expires ON rescind_claims (cluster, ex
 const postgresReadPeers = `SELECT node, data, ` + sqldb.PostgresNowMillis + ` FROM rescind_peers
 	WHERE cluster = $1 AND expires > ` + sqldb.PostgresNow + ` AND ` + sqldb.PostgresIsPrimary
 
+const (
+	postgresInsertClaims = `INSERT INTO rescind_claims AS held (cluster, nonce, digest, value, expires)
+		SELECT $1::text, $3::bigint, * FROM unnest($2::text::bytea[], $4::text::bigint[], $5::text::bigint[])
+		ON CONFLICT (cluster, digest) `
+
+	// The subquery hides the number of digests from the planner. In a table without statistics, the planner would
+	// otherwise read all of the cluster's claims instead of looking up each one.
+	postgresOfDigests = ` WHERE cluster = $1 AND digest = ANY ((SELECT $2::text)::bytea[]) AND `
+)
+
 // Each insert names its conflict target, and so fails while the table lacks its primary key. That is deliberate:
 // pg_restore adds the key last, and would fail if replicas had inserted rows with duplicate numbers meanwhile.
 var postgres = map[statement]string{
@@ -52,15 +62,13 @@ var postgres = map[statement]string{
 	deletePeer:    `DELETE FROM rescind_peers WHERE cluster = $1 AND node = $2`,
 	deletePeers:   `DELETE FROM rescind_peers WHERE cluster = $1 AND (node = $2 OR expires < ` + sqldb.PostgresNow + `)`,
 
-	insertClaim: `INSERT INTO rescind_claims (cluster, digest, value, nonce, expires) VALUES ($1, $2, $3, $4, $5)
-		ON CONFLICT (cluster, digest) DO NOTHING` + sqldb.PostgresDurably,
-	raiseClaim: `UPDATE rescind_claims SET value = $3, nonce = $4, expires = GREATEST(expires, $5)
-		WHERE cluster = $1 AND digest = $2 AND value < $3` + sqldb.PostgresDurably,
-	readClaim: `SELECT value, nonce FROM rescind_claims WHERE cluster = $1 AND digest = $2
-		AND ` + sqldb.PostgresIsPrimary,
-	releaseClaim: `DELETE FROM rescind_claims WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
-	lowerClaim: `UPDATE rescind_claims SET value = value - 1, nonce = 0
-		WHERE cluster = $1 AND digest = $2 AND nonce = $3`,
+	insertClaims: postgresInsertClaims + `DO NOTHING` + sqldb.PostgresDurably,
+	raiseClaims: postgresInsertClaims + `DO UPDATE
+		SET value = excluded.value, nonce = excluded.nonce, expires = GREATEST(held.expires, excluded.expires)
+		WHERE held.value < excluded.value` + sqldb.PostgresDurably,
+	readClaims:    `SELECT digest, value, nonce FROM rescind_claims` + postgresOfDigests + sqldb.PostgresIsPrimary,
+	releaseClaims: `DELETE FROM rescind_claims` + postgresOfDigests + `nonce = $3`,
+	lowerClaims:   `UPDATE rescind_claims SET value = value - 1, nonce = 0` + postgresOfDigests + `nonce = $3`,
 	// The array makes the server look up each digest, whereas IN would let it join all expired rows. The outer test of
 	// the expiry spares a claim that has just been raised, and IS TRUE keeps that test from choosing the index.
 	deleteClaims: `DELETE FROM rescind_claims WHERE cluster = $1 AND (expires < $2) IS TRUE AND digest = ANY (ARRAY(

@@ -39,13 +39,15 @@ const (
 	deletePeer    // node
 	deletePeers   // node; deletes that row and the expired ones
 
-	insertClaim  // digest, value, nonce, expiry; conflicts with an existing row
-	raiseClaim   // digest, value, nonce, expiry; changes only a row with a lower value
-	readClaim    // digest -> value, nonce
-	releaseClaim // digest, nonce; deletes only the row with that nonce
-	lowerClaim   // digest, nonce; lowers the value of the row with that nonce by one, and clears the nonce
-	deleteClaims // before; deletes at most one step of the rows that have expired both then and now
-	readExpired  // before -> expiry, digest; the first step of those rows, in order; only MySQL needs this
+	// The digests, values and expiries are lists, with one entry for each claim.
+
+	insertClaims  // digests, nonce, values, expiries; skips the existing rows, or conflicts as a whole
+	raiseClaims   // the same; changes only the rows with a lower value, and may insert the missing ones
+	readClaims    // digests -> digest, value, nonce
+	releaseClaims // digests, nonce; deletes only the rows with that nonce
+	lowerClaims   // digests, nonce; lowers the values of the rows with that nonce by one, and clears the nonce
+	deleteClaims  // before; deletes at most one step of the rows that have expired both then and now
+	readExpired   // before -> expiry, digest; the first step of those rows, in order; only MySQL needs this
 
 	// A replica with a given key works without the tables of the remaining statements, except that of insertCutover.
 
@@ -84,7 +86,7 @@ func (s statement) usesLogTables() bool { return s < readKey }
 // addsToList reports whether s stores something that belongs to an existing list.
 func (s statement) addsToList() bool {
 	switch s {
-	case saveClock, appendRow, registerPeer, renewPeer, insertClaim, raiseClaim,
+	case saveClock, appendRow, registerPeer, renewPeer, insertClaims, raiseClaims,
 		insertSettings, replaceSettings, insertCutover:
 		return true
 	}

@@ -52,7 +52,7 @@ func (t *turns) take(ctx context.Context, s statement) (release func()) {
 
 func (t *turns) patienceOf(s statement) time.Duration {
 	now := time.Since(t.began)
-	isWrite := s == appendRow || s == insertClaim || s == raiseClaim
+	isWrite := s == appendRow || s == insertClaims || s == raiseClaims
 	if isWrite {
 		previous := time.Duration(t.wroteAt.Swap(int64(now)))
 		if now-previous < busyWithin {

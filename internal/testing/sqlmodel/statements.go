@@ -34,6 +34,11 @@ func (a arguments) number(parameter int) int64 { return a[parameter-1].(int64) }
 func (a arguments) bytes(parameter int) []byte { return a[parameter-1].([]byte) }
 func (a arguments) text(parameter int) string  { return a[parameter-1].(string) }
 
+// list returns the entries of an array, which is a sqldb.List or its text.
+func (a arguments) list(parameter int) []string {
+	return strings.Split(strings.Trim(fmt.Sprint(a[parameter-1]), "{}"), ",")
+}
+
 type handler func(*Tables, arguments) Result
 
 // statement is what the model does for the texts that match a pattern.
@@ -79,11 +84,11 @@ var statements = []statement{
 	onTables(`^DELETE FROM rescind_peers .* OR expires`, (*Tables).deletePeers),
 	onTables(`^DELETE FROM rescind_peers`, (*Tables).deletePeer),
 
-	onTables(`^INSERT INTO rescind_claims`, (*Tables).insertClaim),
-	onTables(`^UPDATE rescind_claims SET value = \$3`, (*Tables).raiseClaim),
-	onTables(`^UPDATE rescind_claims SET value = value - 1`, (*Tables).lowerClaim),
-	onTables(`^SELECT value, nonce `, (*Tables).readClaim),
-	onTables(`^DELETE FROM rescind_claims .* nonce = `, (*Tables).releaseClaim),
+	onTables(`^INSERT INTO rescind_claims .* DO NOTHING`, (*Tables).insertClaims),
+	onTables(`^INSERT INTO rescind_claims`, (*Tables).raiseClaims),
+	onTables(`^UPDATE rescind_claims`, (*Tables).lowerClaims),
+	onTables(`^SELECT digest, `, (*Tables).readClaims),
+	onTables(`^DELETE FROM rescind_claims .* nonce = `, (*Tables).releaseClaims),
 	onTables(`^DELETE FROM rescind_claims`, (*Tables).deleteClaims),
 
 	onTables(`^SELECT secret `, (*Tables).readKey),

@@ -2,8 +2,11 @@ package sqlmodel
 
 import (
 	"bytes"
+	"encoding/hex"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -190,42 +193,54 @@ func (t *Tables) deletePeers(a arguments) Result {
 	return t.deletePeer(a)
 }
 
-func digestOf(a arguments) string { return string(a.bytes(2)) }
-
-func (t *Tables) insertClaim(a arguments) Result {
-	if _, exists := t.Claims[digestOf(a)]; exists {
-		return Result{}
+// digestsOf returns the keys of the rows that a statement names.
+func digestsOf(a arguments) (digests []string) {
+	for _, entry := range a.list(2) {
+		digest, _ := hex.DecodeString(strings.TrimLeft(entry, `\x`))
+		digests = append(digests, string(digest))
 	}
-	t.Claims[digestOf(a)] = Claim{Value: a.number(3), Nonce: a.number(4), Expires: a.number(5)}
-	return Result{Changed: 1}
+	return digests
 }
 
-func (t *Tables) raiseClaim(a arguments) Result {
-	held, exists := t.Claims[digestOf(a)]
-	if !exists || held.Value >= a.number(3) {
-		return Result{}
+func (t *Tables) insertClaims(a arguments) Result { return t.storeClaims(a, false) }
+func (t *Tables) raiseClaims(a arguments) Result  { return t.storeClaims(a, true) }
+
+func (t *Tables) storeClaims(a arguments, mayRaise bool) (r Result) {
+	values, expiries := a.list(4), a.list(5)
+	for i, digest := range digestsOf(a) {
+		value, _ := strconv.ParseInt(values[i], 10, 64)
+		expires, _ := strconv.ParseInt(expiries[i], 10, 64)
+		if held, exists := t.Claims[digest]; !exists || (mayRaise && held.Value < value) {
+			t.Claims[digest] = Claim{Value: value, Nonce: a.number(3), Expires: max(held.Expires, expires)}
+			r.Changed++
+		}
 	}
-	t.Claims[digestOf(a)] = Claim{Value: a.number(3), Nonce: a.number(4), Expires: max(held.Expires, a.number(5))}
-	return Result{Changed: 1}
+	return r
 }
 
-func (t *Tables) readClaim(a arguments) Result {
-	if held, exists := t.Claims[digestOf(a)]; exists {
-		return oneRow(held.Value, held.Nonce)
+func (t *Tables) readClaims(a arguments) (r Result) {
+	for _, digest := range digestsOf(a) {
+		if held, exists := t.Claims[digest]; exists {
+			r.Rows = append(r.Rows, []any{[]byte(digest), held.Value, held.Nonce})
+		}
+	}
+	return r
+}
+
+func (t *Tables) releaseClaims(a arguments) Result {
+	for _, digest := range digestsOf(a) {
+		if t.Claims[digest].Nonce == a.number(3) {
+			delete(t.Claims, digest)
+		}
 	}
 	return Result{}
 }
 
-func (t *Tables) releaseClaim(a arguments) Result {
-	if t.Claims[digestOf(a)].Nonce == a.number(3) {
-		delete(t.Claims, digestOf(a))
-	}
-	return Result{}
-}
-
-func (t *Tables) lowerClaim(a arguments) Result {
-	if held, exists := t.Claims[digestOf(a)]; exists && held.Nonce == a.number(3) {
-		t.Claims[digestOf(a)] = Claim{Value: held.Value - 1, Expires: held.Expires}
+func (t *Tables) lowerClaims(a arguments) Result {
+	for _, digest := range digestsOf(a) {
+		if held := t.Claims[digest]; held.Nonce == a.number(3) {
+			t.Claims[digest] = Claim{Value: held.Value - 1, Expires: held.Expires}
+		}
 	}
 	return Result{}
 }
