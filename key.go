@@ -124,17 +124,8 @@ func (k Key) Warnings() []string {
 	if flaw := invisibleFlaw(k.ID); flaw != "" {
 		warnings = append(warnings, "The identifier "+flaw+". It is compared byte for byte, so it may match no token.")
 	}
-	if strings.Contains(k.ID, "eyJ") && wholeJWT.MatchString(k.ID) {
-		warnings = append(warnings, fmt.Sprintf(
-			"The identifier is a whole JWT, not the value of its %s claim, so that token stays valid. "+
-				"Pass it as token instead.", k.Scope))
-	}
 	return warnings
 }
-
-// wholeJWT matches a signed or encrypted token in compact form, also as it is copied from an
-// Authorization header or a JSON document. "eyJ" is how base64 starts a JSON object.
-var wholeJWT = regexp.MustCompile(`^[\s"']*((?i:bearer|dpop|jwt)\s+)?eyJ[\w=-]+(\.[\w=-]*){2,4}[\s"']*$`)
 
 var characterNames = map[rune]string{
 	'\r': "a carriage return", '\n': "a line feed", '\t': "a tab", '\uFEFF': "a byte order mark",

@@ -8,7 +8,7 @@ import (
 )
 
 func TestKeyWarnings(t *testing.T) {
-	const issuer, jwt = "https://id.test", "eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiI3In0.c2ln"
+	const issuer = "https://id.test"
 	for _, c := range []struct{ issuer, id, want string }{
 		{issuer, "alice", ""},
 		{issuer, "Zoë Smith", ""},
@@ -21,10 +21,6 @@ func TestKeyWarnings(t *testing.T) {
 		{issuer, "alice\u200B", "U+200B"},
 		{issuer, " alice", "space"},
 		{issuer, "alice\u00A0", "space"},
-		{issuer, jwt, "whole JWT"},
-		{issuer, "Bearer " + jwt, "whole JWT"},
-		{issuer, `"` + jwt + `"`, "whole JWT"},
-		{issuer, "eyJhbGciOiJkaXIifQ..aXY.dGV4dA.dGFn", "whole JWT"},
 		{issuer + "\r", "alice", "issuer contains a carriage return"},
 	} {
 		got := strings.Join(rescind.Key{Scope: rescind.ScopeJTI, Issuer: c.issuer, ID: c.id}.Warnings(), " ")

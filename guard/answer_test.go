@@ -70,7 +70,7 @@ func (n fleetNode) Revoke(ctx context.Context, r rescind.Revocation, ack rescind
 func TestReceiptNamesNoReplica(t *testing.T) {
 	for status, err := range map[int]error{200: nil, 202: rescind.ErrUnconfirmed} {
 		g, log := loggingGuard(t, fleetNode{Node: rescindtest.NewNode(time.Now), err: err}, guard.Config{})
-		for _, handler := range []http.HandlerFunc{g.Logout, g.LogoutEverywhere} {
+		for _, handler := range []http.HandlerFunc{g.LogoutEverywhere, g.Logout} {
 			got := call(handler, "/", mint(claims{"sub": "ada", "sid": "phone"}))
 			want(t, got, status, `"acknowledged":[{"node":"replica-1","ms":1}],"missing":["replica-2"],"window_ms":1`)
 			wantPublic(t, got)

@@ -11,6 +11,7 @@ import (
 	"rescind"
 	"rescind/guard/internal/host"
 	"rescind/internal/logout"
+	"rescind/internal/misprint"
 	"rescind/internal/problem"
 	"rescind/internal/sessiontoken"
 	"rescind/internal/userfile"
@@ -43,8 +44,8 @@ func (g *Guard) Logout(w http.ResponseWriter, r *http.Request) {
 // token. Like LogoutUser, it delays its answer until a newly minted token would be accepted. A token that predates the
 // list ends only its own session, and gets 401.
 //
-// A token that has ended may be a stolen one, so it spares all newer tokens of other sessions, including the
-// refreshed tokens of older sessions. With Config.Issuer.AuthTime, it spares only later logins.
+// A token that has ended may be a stolen one, so it cannot end later logins. It gets 403, which asks for a new login,
+// unless it repeats a "log out everywhere".
 func (g *Guard) LogoutEverywhere(w http.ResponseWriter, r *http.Request) {
 	g.serve(w, r, true)
 }
@@ -127,8 +128,9 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 //   - The guard has seen users' tokens, and none had Config.UserClaim. A token counts as a machine's, and needs no
 //     user, if it has a claim such as client_id and none such as id or email. If UserClaim is "sub", every
 //     token without sub counts as a machine's.
-//   - The user was wrongly formatted, as in 1.234567e+06, and the guard has seen no token with such a user. An ID
-//     like 0x1a2b3c4d5e counts as a printed pointer only if the tokens' users are numbers, UUIDs or email addresses.
+//   - The user was wrongly formatted, as in 1.234567e+06 or "42\n", and the guard has seen no token with such a user.
+//     An ID like 0x1a2b3c4d5e counts as a printed pointer only if the tokens' users are numbers, UUIDs or email
+//     addresses.
 //   - The guard has seen refresh tokens that lack the claim, and cannot tell which are the user's. Reinstate is exempt.
 //   - The guard cannot tell under which issuer's name the replicas of its database look the user up.
 //
@@ -201,14 +203,14 @@ func (g *Guard) hasSeenOnlyUnnamedUsers() bool {
 // checkPrinted returns an error if id looks like a wrongly formatted value, and no token has had such an identifier.
 // The caller stores its record first, because the identifier may be a real one.
 func (g *Guard) checkPrinted(field, id string) error {
-	misprint := logout.Misprint(id)
-	if misprint == "" || g.mismatches.hasSeenMisprint(field, misprint) {
+	flaw := misprint.Of(id)
+	if flaw == "" || g.mismatches.hasSeenMisprint(field, flaw) {
 		return nil
 	}
-	if logout.MayBePointer(id) && !g.hasSeenOnlyOtherForms(field, id) {
+	if misprint.MayBePointer(id) && !g.hasSeenOnlyOtherForms(field, id) {
 		return nil
 	}
-	return &rescind.InvalidError{Field: field, Problem: misprint}
+	return &rescind.InvalidError{Field: field, Problem: flaw}
 }
 
 // hasSeenOnlyOtherForms reports whether the tokens seen so far suggest that id is a mistake. None of them has had an

@@ -90,7 +90,11 @@ func TestLogoutOutlastsWhatRefusesItsToken(t *testing.T) {
 					raw := access(claims{"sub": "ada", "sid": "phone", "jti": "a", "client_id": "app"})
 					handler := map[bool]http.HandlerFunc{false: g.Logout, true: g.LogoutEverywhere}[everywhere]
 					block(t, node, c.scope, c.id, c.lasts)
-					want(t, call(handler, "/", raw), 200, `"ended":"`+ended+`"`)
+					if got := call(handler, "/", raw); everywhere && c.scope == rescind.ScopeJTI {
+						want(t, got, 403, "login-needed")
+					} else {
+						want(t, got, 200, `"ended":"`+ended+`"`)
+					}
 					// The node drops no records, so compare their expiry.
 					session := rescind.Token{Issuer: guard.DefaultIssuer, Subject: "ada", Session: "phone", IssuedAt: 1}
 					for _, f := range node.Explain(session) {
@@ -170,7 +174,11 @@ func TestEndedTokenCannotEndLaterLogins(t *testing.T) {
 			for i := range 3 {
 				time.Sleep(10 * time.Minute)
 				later := mint(claims{"sub": "ada", "sid": fmt.Sprint(i)})
-				want(t, call(g.LogoutEverywhere, "/", stolen), 200, "logins after issued_before stay valid")
+				if got := call(g.LogoutEverywhere, "/", stolen); first == "session" {
+					want(t, got, 403, "log in again, and then log out everywhere")
+				} else {
+					want(t, got, 200, "logins after issued_before stay valid")
+				}
 				want(t, call(me(g), "/", later), 200, "ada")
 				want(t, call(me(g), "/", older), 401, "revoked")
 				records = append(records, node.Explain(rescind.Token{Issuer: guard.DefaultIssuer, Subject: "ada"})[2].Record)

@@ -57,7 +57,7 @@ func TestAnEndedTokenSparesNewerTokens(t *testing.T) {
 			time.Sleep(time.Minute)
 			refreshed, laterLogin := issue("laptop", firstLogin), issue("tablet", in(0))
 
-			want(t, call(g.LogoutEverywhere, "/", ended), http.StatusOK, "")
+			want(t, call(g.LogoutEverywhere, "/", ended), http.StatusForbidden, "")
 			wantErr(t, errOf(g.Check(t.Context(), older)), token.ErrRevoked)
 			wantErr(t, errOf(g.Check(t.Context(), refreshed)), ofEarlierLogin)
 			wantErr(t, errOf(g.Check(t.Context(), laterLogin)), nil)

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"rescind/internal/logout"
+	"rescind/internal/misprint"
 	"rescind/token"
 )
 
@@ -117,20 +117,20 @@ func (m *mismatchLog) noteHolder(t *token.Verified) {
 
 // noteMisprint warns if id, the user or the sid of a token, looks like a wrongly formatted value.
 func (m *mismatchLog) noteMisprint(field, id string) {
-	if misprint := logout.Misprint(id); misprint != "" {
-		m.warn(misprintWarning(field, misprint))
+	if flaw := misprint.Of(id); flaw != "" {
+		m.warn(misprintWarning(field, flaw))
 	}
 }
 
 // hasSeenMisprint reports whether a token has had this kind of wrongly formatted value in field.
-func (m *mismatchLog) hasSeenMisprint(field, misprint string) bool {
-	_, hasWarned := m.logged.Load(misprintWarning(field, misprint))
+func (m *mismatchLog) hasSeenMisprint(field, flaw string) bool {
+	_, hasWarned := m.logged.Load(misprintWarning(field, flaw))
 	return hasWarned
 }
 
-func misprintWarning(field, misprint string) string {
+func misprintWarning(field, flaw string) string {
 	return "a token has a wrongly formatted " + field + ", so a logout with the correct ID misses it; " +
-		"the value " + misprint
+		"the value " + flaw
 }
 
 // noteLogin warns if the session visibly does not identify one login. A field that was never set yields zeros.

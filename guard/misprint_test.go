@@ -29,6 +29,7 @@ func TestAWronglyFormattedIDIsAnError(t *testing.T) {
 			"0xc000012345":                                   "pointer",
 			fmt.Sprint(sql.NullInt64{Int64: 7, Valid: true}): "sql.Null",
 			fmt.Sprint([]byte("42")):                         "bytes",
+			"42\n":                                           "line break",
 			`"7"`:                                            "raw JSON",
 		} {
 			wantText(t, g.LogoutUser(ctx, id), cause)

@@ -48,7 +48,7 @@ func TestRetiredTokenCannotEndLaterLogins(t *testing.T) {
 		wantErr(t, errOf(g.Rotate(t.Context(), stolen)), nil)
 		time.Sleep(time.Minute)
 		later := mint(claims{"sub": "ada", "sid": "laptop"})
-		want(t, call(g.LogoutEverywhere, "/", stolen), 200, "")
+		want(t, call(g.LogoutEverywhere, "/", stolen), 403, "")
 		want(t, call(me(g), "/", later), 200, "ada")
 	})
 }

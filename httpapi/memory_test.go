@@ -217,14 +217,14 @@ func TestReplicaWarnsOfWhatARestartForgets(t *testing.T) {
 	withReplica(t, func(t *testing.T, restart func(...func(*cluster.Config)) replica) {
 		r := restart()
 		cookie := r.SignIn(apitest.AdminToken)
-		for _, scope := range []string{"kid", "client_id", "suspend"} {
+		for _, scope := range []string{"client_id", "suspend"} {
 			form := url.Values{"scope": {scope}, "id": {"x"}, "ack": {"all"}}
 			wantBody(t, r.Page("POST", "/dashboard/revoke", cookie, form), 200, warning)
 			wantBody(t, r.RevokeByForm(cookie, form), 200, warning)
 		}
 		wantBody(t, r.Post("/v1/subjects/bob/suspend", `{}`), 201, warning)
 		for _, body := range []string{
-			`{"scope":"kid","id":"k"}`, `{"scope":"client_id","id":"c"}`,
+			`{"scope":"client_id","id":"c"}`,
 			`{"scope":"iss","iss":"https://other.example","withdraw":true}`,
 		} {
 			wantBody(t, r.Post("/v1/revocations", body), 201, warning)

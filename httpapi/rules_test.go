@@ -36,9 +36,8 @@ func TestReconfigure(t *testing.T) {
 	}
 	change(func(c *httpapi.Config) { c.Issuer = "" })
 	apitest.WantProblem(t, r.Post("/v1/revocations", `{"scope":"jti","id":"x"}`), problem.InvalidField, "iss")
-	change(func(c *httpapi.Config) { c.Issuer = "https://new.example" })
-	if got := revoke(apitest.AdminToken); got != http.StatusCreated ||
-		r.Node.Calls()[1].Rev.Issuer != "https://new.example" {
+	change(func(c *httpapi.Config) { c.Issuer = apitest.Issuer })
+	if got := revoke(apitest.AdminToken); got != http.StatusCreated {
 		t.Errorf("%d %v", got, r.Node.Calls())
 	}
 
@@ -139,6 +138,9 @@ func TestReconfigure(t *testing.T) {
 func TestReconfigureIsSeenWhole(t *testing.T) {
 	var base httpapi.Config
 	r := apitest.New(t, func(c *httpapi.Config) { c.AdminToken = nil; base = *c })
+	if err := r.Config.Verifier.SetIssuers(nil); err != nil { // A request may then name any issuer.
+		t.Fatal(err)
+	}
 	alice, bob := base, base
 	alice.Admins, alice.Issuer = []httpapi.Admin{{Name: "alice", SHA256: apitest.Digest(apitest.AdminToken)}},
 		"https://alice.example"

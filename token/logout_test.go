@@ -136,9 +136,11 @@ func TestRevokedBoundTokenCannotEndLaterLogins(t *testing.T) {
 	revokeAt(t, k, v.Session(), nil)
 	k.Clock.Advance(time.Second)
 	later := k.Token("alice", nil)
-	v, err = k.Verifier.VerifyToEndSubject(raw)
-	expect(t, "everywhere", err, nil)
-	revokeAt(t, k, v.Subject(), nil)
+	_, err = k.Verifier.VerifyToEndSubject(raw)
+	expect(t, "everywhere", err, token.ErrRevoked)
+	if status := token.Status(err); status != 403 {
+		t.Errorf("the status is %d, want 403", status)
+	}
 	_, err = k.Verifier.Verify(later)
 	expect(t, "a later login", err, nil)
 }

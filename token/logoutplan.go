@@ -249,7 +249,7 @@ func (p *logoutPlanner) endSession(t *Verified) error {
 
 // endSubject adds the revocation of t's subject, as far as t may ask for it.
 func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
-	cutoff, repeated, err := p.verifier.cutoffFor(raw, t)
+	cutoff, fallsShort, err := p.verifier.cutoffFor(raw, t)
 	if errors.Is(err, ErrPredated) || errors.Is(err, ErrRevoked) {
 		return cmp.Or(p.endSession(t), err)
 	}
@@ -270,11 +270,8 @@ func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
 	step := p.stepFor(t, r)
 	step.limited = cutoff != 0
 	p.add(step)
-	if t.mayBeHonest {
+	if fallsShort { // The session may have been refreshed after the cutoff, so it ends too.
 		return cmp.Or(p.endSession(t), p.fallShort(errLaterLoginsLive))
-	}
-	if cutoff != 0 && !repeated { // The session may have been refreshed after the cutoff.
-		return p.endSession(t)
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ package token
 //
 //	fact                what it changes
 //	scopes              A provider's logout ends only its session. No warning says that a revocation may match nothing.
+//	ofUser              A revocation by a claim that no token has had is an error.
+//	misprinted          A revocation of an identifier that looks misprinted is no error.
 //	issuedAt            No warning says that a logout also refuses later logins.
 //	namedUser           A guard's logout of a user by name reports no missing claim.
 //	userForms           No warning says that a subject of this form may be no user.
@@ -24,6 +26,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
+	"rescind/internal/misprint"
 )
 
 // seen records which claims the tokens of an issuer have had so far.
@@ -46,6 +49,12 @@ type seen struct {
 
 	// tokenKinds is set once a token was marked as a refresh token or as an access token.
 	tokenKinds atomic.Bool
+
+	// ofUser is set once an access token was not a machine's. A machine's token has a client and no session.
+	ofUser atomic.Bool
+
+	// misprinted has the bit 1<<scope set once a token's subject or session has looked like a misprint.
+	misprinted atomic.Uint32
 
 	namedUser  atomic.Bool // an access token has named its user
 	missedUser atomic.Bool // see noteUser
@@ -190,6 +199,12 @@ func (s *seen) noteClaims(a *signedToken, namesUser bool) {
 		return
 	}
 
+	for _, scope := range []rescind.Scope{rescind.ScopeSub, rescind.ScopeSID} {
+		if s.misprinted.Load()&(1<<scope) == 0 && misprint.Of(a.Token.Value(scope)) != "" {
+			s.misprinted.Or(1 << scope)
+		}
+	}
+
 	s.sessionless.noteAccess(&a.Token)
 	if namesUser && !s.namedUser.Load() {
 		s.namedUser.Store(true)
@@ -206,6 +221,11 @@ func (s *seen) noteClaims(a *signedToken, namesUser bool) {
 	}
 	if s.scopes.Load()&scopes != scopes {
 		s.scopes.Or(scopes)
+	}
+
+	// This follows the scopes, so that nobody takes the first token for one that lacks them.
+	if isOfMachine := a.Token.ClientID != "" && a.Token.Session == ""; !isOfMachine && !s.ofUser.Load() {
+		s.ofUser.Store(true)
 	}
 }
 

@@ -1,6 +1,6 @@
 package token
 
-// This file holds the steps of a logout that only the refresh tokens of package sessions need.
+// This file holds the steps of a logout that falls short, and those that only package sessions needs.
 
 import (
 	"slices"
@@ -15,13 +15,6 @@ var errUserUnknown = &problem.Error{
 	Field: "refresh_token",
 	Detail: "only this session has ended, and the other devices stay logged in, because the session's user is " +
 		"unknown; log in again, and then log out everywhere",
-}
-
-var errLaterLoginsLive = &problem.Error{
-	Kind:  problem.InvalidField,
-	Field: "refresh_token",
-	Detail: "this session has ended, but other devices stay logged in if they logged in later, because the refresh " +
-		"token is not the session's current one; log in again, and then log out everywhere",
 }
 
 // fallShort notes why a token cannot log out everywhere, and returns the result for that token.
@@ -74,6 +67,9 @@ func (p *logoutPlanner) endWithoutRow(raw string, cause error, everywhere bool) 
 	p.withoutRow = append(p.withoutRow, revocation)
 
 	switch {
+	case cause == sessiontoken.ErrEnded && everywhere:
+		p.refusal = errLaterLoginsLive
+		return cause
 	case cause == sessiontoken.ErrEnded:
 		return cause
 	case everywhere:

@@ -170,6 +170,5 @@ func (v *Verifier) vouchForSession(finder sessiontoken.Finder, refreshToken stri
 	a.verifier = v
 	a.issuer = t
 	a.isRetiredOpaque = session.IsRetired
-	a.mayBeHonest = session.MayBeHonest
 	return Vouched{token: a, err: t.assignNames(&a.Verified, &c, "")}
 }

@@ -53,9 +53,6 @@ type Verified struct {
 	// isRetiredOpaque is set if this stands for a refresh token of package sessions that can never refresh again.
 	isRetiredOpaque bool
 
-	// mayBeHonest is sessiontoken.Session.MayBeHonest of such a token.
-	mayBeHonest bool
-
 	// refreshedAt is iat if the token is one of package sessions, else 0.
 	refreshedAt rescind.Millis
 

@@ -20,7 +20,7 @@ func TestBackendEndsTheApplicationsOwnTokens(t *testing.T) {
 	s.expect(0, s.token("access", 7, jwt.MapClaims{"iat": time.Now().Unix() + 2}), "check")
 
 	old, now := s.token("access", 8), time.Now().Unix()
-	s.call("POST", "/v1/subjects/8/password-changed", `{"iss":"ap"}`, 200, "does not trust the issuer")
+	s.call("POST", "/v1/subjects/8/password-changed", `{"iss":"ap"}`, 400, "is not trusted at this node")
 	s.expect(0, old, "check")
 	s.call("POST", "/v1/subjects/8/password-changed", fmt.Sprintf(`{"iss":"app","at":%d}`, now-30), 200, "")
 	s.expect(1, old, "check", "revoked")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -120,6 +121,56 @@ func TestWrongProtocol(t *testing.T) {
 				!strings.Contains(errs.String(), want) {
 				t.Errorf("%s %s: exit code %d, %s", command, addr, code, errs.String())
 			}
+		}
+	}
+}
+
+func TestRevokeRefusesAnEmptyFile(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, `{"done":true}`+"\n")
+	}))
+	t.Cleanup(node.Close)
+	for _, c := range []struct {
+		file, flags string
+		code        int
+	}{
+		{"", "", client.ExitRefused},
+		{"\n", "--dry-run", client.ExitRefused},
+		{"", "--allow-empty", client.ExitOK},
+		{"jti,exp\n", "", client.ExitOK},
+		{"[]", "", client.ExitOK},
+	} {
+		var errs strings.Builder
+		args := strings.Fields("revoke --file - --addr " + node.URL + " " + c.flags)
+		code := run(t.Context(), args, strings.NewReader(c.file), io.Discard, &errs)
+		if code != c.code || strings.Contains(errs.String(), "--allow-empty") != (code != client.ExitOK) {
+			t.Errorf("%+v: exit code %d, %s", c, code, &errs)
+		}
+	}
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+func TestRevokeGivesUpOnInputWithoutAnEnd(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	for _, c := range []struct {
+		want string
+		in   readerFunc
+	}{
+		{"does not end within 16 MiB", func(p []byte) (int, error) { return copy(p, strings.Repeat("x", 4096)), nil }},
+		{"interrupted", func([]byte) (int, error) {
+			interrupt()
+			<-t.Context().Done()
+			return 0, io.EOF
+		}},
+	} {
+		var errs strings.Builder
+		code := run(ctx, strings.Fields("revoke --file - --dry-run"), c.in, io.Discard, &errs)
+		if code != client.ExitRefused || !strings.Contains(errs.String(), c.want) {
+			t.Errorf("exit code %d, %s, want %q", code, &errs, c.want)
 		}
 	}
 }

@@ -14,10 +14,10 @@ func TestRevokePrintsWarningsOnStandardError(t *testing.T) {
 	w.serve(addr, "--gossip.bind", "127.0.0.1:0", "--admin.token-file", "admin.token", "--tokens.issuers", "issuers.yaml",
 		loneName, loneMember)
 
-	lines := strings.Repeat(`{"scope":"sub","id":"bob"}`+"\n", 25) + `{"scope":"sub","id":"eve\r"}`
+	lines := strings.Repeat(`{"scope":"sub","id":"bob"}`+"\n", 25) + `{"scope":"sub","id":"e\u200cve"}`
 	for flags, want := range map[string][]string{
-		"--scope sub --id ada --iss https://demo.rescind.invalid/": {"warning: ", `"https://demo.rescind.invalid"`},
-		"--file -": {"warning: line 26: The identifier contains a carriage return", "--json prints all", "26 with warnings"},
+		"--scope sub --id ada": {"warning: ", "seen no token"},
+		"--file -":             {"warning: line 26: The identifier contains the invisible", "--json prints all", "26 with"},
 	} {
 		got := w.try(lines, at(addr, strings.Fields("revoke "+flags)...)...)
 		for _, part := range want {

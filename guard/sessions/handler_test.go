@@ -142,9 +142,9 @@ func TestEndedRefreshTokenCannotEndLaterLogins(t *testing.T) {
 		time.Sleep(time.Minute)
 		later := a.login("ada")
 
-		a.request("POST /logout-everywhere", form(deleted)).wantStatus(http.StatusUnauthorized)
+		a.request("POST /logout-everywhere", form(deleted)).wantStatus(http.StatusForbidden)
 		a.request("POST /logout", form(deleted), bearer(deleted)).wantStatus(http.StatusOK)
-		a.request("POST /logout-everywhere", form(stolen)).wantStatus(http.StatusOK)
+		a.request("POST /logout-everywhere", form(stolen)).wantStatus(http.StatusForbidden)
 		a.wantEnded(newest)
 		a.wantLive(later)
 	})

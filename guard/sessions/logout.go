@@ -52,16 +52,13 @@ func (f finder) Find(raw string) (sessiontoken.Session, error) {
 
 	// A revocation without a cutoff blocks the whole client. As with a JWT, that does not limit the holder's logout.
 	isClientCutOff := f.isClientRevoked(row) && !f.refusesClient(row, rescind.Ever)
-	last := rotationOf(row)
-	suggestsTheft := last.hasRetired(presented) && !last.hasJustOvertaken(presented)
 	return sessiontoken.Session{
-		Issuer:      row.Issuer,
-		ID:          row.ID,
-		User:        row.User,
-		LoggedInAt:  row.LoggedInAt,
-		ExpiresAt:   f.timeoutOf(row),
-		IsRetired:   !presented.mayRefresh(row) || isClientCutOff,
-		MayBeHonest: !presented.mayRefresh(row) && !suggestsTheft,
+		Issuer:     row.Issuer,
+		ID:         row.ID,
+		User:       row.User,
+		LoggedInAt: row.LoggedInAt,
+		ExpiresAt:  f.timeoutOf(row),
+		IsRetired:  !presented.mayRefresh(row) || isClientCutOff,
 	}, nil
 }
 

@@ -83,7 +83,7 @@ func TestLogoutEverywhereAfterALostRotation(t *testing.T) {
 		later := a.login("ada")
 
 		for range 2 {
-			a.request("POST /logout-everywhere", form(tokens)).wantStatus(http.StatusBadRequest)
+			a.request("POST /logout-everywhere", form(tokens)).wantStatus(http.StatusForbidden)
 		}
 		a.wantEnded(tokens)
 		a.wantLive(later)

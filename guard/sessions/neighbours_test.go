@@ -34,7 +34,7 @@ func TestRevokedClientEndsItsSessions(t *testing.T) {
 			a.wantListed("ada", later, other)
 
 			// Its refresh token cannot end a later login.
-			a.request("POST /logout-everywhere", form(revoked)).wantStatus(http.StatusOK)
+			a.request("POST /logout-everywhere", form(revoked)).wantStatus(http.StatusForbidden)
 			a.wantLive(later)
 		})
 	}

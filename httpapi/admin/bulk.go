@@ -27,6 +27,9 @@ const (
 	// bulkIdle is how long the client may take for the next line, or to read an
 	// answer.
 	bulkIdle = 30 * time.Second
+
+	// maxSkipped is how much of a line that is too long is read to find the next one.
+	maxSkipped = 16 << 20
 )
 
 // BulkResult is the result for one line of a bulk request.
@@ -132,7 +135,10 @@ func (b *bulk) read(ctx context.Context) error {
 	for {
 		line, err := lines.ReadSlice('\n')
 		tooLong := errors.Is(err, bufio.ErrBufferFull)
-		for errors.Is(err, bufio.ErrBufferFull) {
+		for skipped := 0; errors.Is(err, bufio.ErrBufferFull); {
+			if skipped += lines.Size(); skipped > maxSkipped {
+				return errEndlessLine
+			}
 			_, err = lines.ReadSlice('\n')
 		}
 		if err != nil && err != io.EOF {
@@ -188,6 +194,10 @@ var errLongLine = &problem.Error{
 	Kind: problem.Malformed, Detail: "the line exceeds 80 KiB; send one revocation per line",
 }
 
+var errEndlessLine error = &problem.Error{
+	Kind: problem.Malformed, Detail: "the line does not end within 16 MiB, so the rest of the body was not read",
+}
+
 // revoke handles one line.
 func (b *bulk) revoke(n int, line []byte) bulkLine {
 	if line == nil {
@@ -238,7 +248,10 @@ func (b *bulk) answer(w io.Writer) (sum BulkSummary, err error) {
 	}
 
 	failure := logout.AwaitEnforced(b.r.Context(), b.batch, b.asked)
-	if b.failure != nil {
+	switch {
+	case b.failure == errEndlessLine:
+		failure = errEndlessLine
+	case b.failure != nil:
 		failure = errTruncated
 	}
 	if sum.Done = failure == nil; !sum.Done {

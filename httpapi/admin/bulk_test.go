@@ -227,10 +227,11 @@ func TestBulkLeavesABodyUnread(t *testing.T) {
 func TestBulkIsSummarizedInTheAuditLog(t *testing.T) {
 	r := apitest.New(t)
 	tokens := strings.Repeat(`{"scope":"jti","id":"a","reason":"moved"}`+"\n", 500)
-	bulkLines(t, r, tokens+"{}\n"+`{"scope":"kid","id":"k"}`)
+	bulkLines(t, r, tokens+"{}\n"+`{"scope":"client_id","id":"c"}`)
 	audit := strings.NewReplacer(`"`, "", ":", "=").Replace(r.Log.String())
 	for text, want := range map[string]int{
-		"scope=jti": 20, "scope=kid": 1, "bulk revocation": 1, "lines=502": 1, "accepted=501": 1, "reasons=[moved]": 1,
+		"scope=jti": 20, "scope=client_id": 1, "bulk revocation": 1, "lines=502": 1, "accepted=501": 1,
+		"reasons=[moved]": 1,
 	} {
 		if got := strings.Count(audit, text); got != want {
 			t.Errorf("the log has %q %d times, want %d", text, got, want)

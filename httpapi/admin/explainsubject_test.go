@@ -10,11 +10,13 @@ import (
 	"rescind/httpapi/admin"
 	"rescind/httpapi/internal/apitest"
 	"rescind/internal/hooks"
+	"rescind/token"
 )
 
 func TestALookUpCoversTheApplicationsOtherNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := apitest.NewSuspensionRig(t)
+		trust(t, r)
 		var names hooks.Names
 		hooks.Of(r.Config.Verifier).Recorded.Store(&hooks.Recorded{NamesOf: func(string) hooks.Names { return names }})
 		lookUp := func(user string) admin.SubjectExplanation {
@@ -27,6 +29,7 @@ func TestALookUpCoversTheApplicationsOtherNames(t *testing.T) {
 		later := time.Now()
 		apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"sub","id":"bob","iss":"shop"}`), http.StatusCreated)
 
+		trust(t, r, token.TrustedIssuer{Issuer: apitest.Issuer, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret})
 		names = hooks.Names{Neighbours: []hooks.Neighbour{{Name: "shop"}}}
 		if got := lookUp("alice"); got.Suspended || !strings.Contains(strings.Join(got.Warnings, " "), `"shop"`) {
 			t.Errorf("beside a neighbour, the answer is %+v", got)

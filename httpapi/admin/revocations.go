@@ -76,6 +76,7 @@ func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Request, e
 	} else {
 		want.Revocation, err = byName(only, &req)
 		want.Revocation = e.Verifier.Resolve(want.Revocation)
+		want.ByName = true
 	}
 	if err == nil {
 		err = e.checkTimes(want.Revocation)

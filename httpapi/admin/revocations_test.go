@@ -26,10 +26,10 @@ func TestRevocationByName(t *testing.T) {
 			Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: apitest.Issuer, ID: "x"},
 		}},
 		"all members": {
-			`{"scope":"sub","iss":"other","id":"x","issued_before":` + unix(past) + `,"expires_at":"` +
-				soon.UTC().Format(time.RFC3339) + `","reason":"left"}`,
+			`{"scope":"sub","iss":"` + apitest.Issuer + `","id":"x","issued_before":` + unix(past) +
+				`,"expires_at":"` + soon.UTC().Format(time.RFC3339) + `","reason":"left"}`,
 			rescind.Revocation{
-				Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: "other", ID: "x"}, IssuedBefore: past, ExpiresAt: soon,
+				Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: apitest.Issuer, ID: "x"}, IssuedBefore: past, ExpiresAt: soon,
 			},
 		},
 		"fraction": {`{"scope":"sub","id":"x","issued_before":` + unix(past) + `.25}`, rescind.Revocation{
@@ -41,8 +41,8 @@ func TestRevocationByName(t *testing.T) {
 				Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: apitest.Issuer, ID: "x"}, IssuedBefore: past.Add(123456789),
 			}},
 		"offset": {
-			`{"scope":"kid","id":"x","expires_at":"` + soon.In(time.FixedZone("", 7200)).Format(time.RFC3339) + `"}`,
-			rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeKID, Issuer: apitest.Issuer, ID: "x"}, ExpiresAt: soon},
+			`{"scope":"sid","id":"x","expires_at":"` + soon.In(time.FixedZone("", 7200)).Format(time.RFC3339) + `"}`,
+			rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: apitest.Issuer, ID: "x"}, ExpiresAt: soon},
 		},
 		"client": {`{"scope":"client_id","id":"x"}`, rescind.Revocation{
 			Key: rescind.Key{Scope: rescind.ScopeClientID, Issuer: apitest.Issuer, ID: "x"},
@@ -50,8 +50,8 @@ func TestRevocationByName(t *testing.T) {
 		"issuer, no id": {`{"scope":"iss"}`, rescind.Revocation{
 			Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: apitest.Issuer},
 		}},
-		"issuer as id": {`{"scope":"iss","id":"other"}`, rescind.Revocation{
-			Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: "other", ID: "other"},
+		"issuer as id": {`{"scope":"iss","id":"` + apitest.Issuer + `"}`, rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: apitest.Issuer, ID: apitest.Issuer},
 		}},
 		"longest id": {`{"scope":"sid","id":"` + strings.Repeat("x", 1024) + `"}`, rescind.Revocation{
 			Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: apitest.Issuer, ID: strings.Repeat("x", 1024)},

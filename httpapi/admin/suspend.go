@@ -76,6 +76,7 @@ func (e *Endpoints) serveDecision(
 		return aboutSubject(err)
 	}
 	req.Protocol, req.Reason = logout.Administrator, body.Reason.Value
+	req.ByName = true
 	return e.Serve(w, r, req)
 }
 

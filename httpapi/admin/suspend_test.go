@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rescind"
 	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/revoke"
 	"rescind/internal/problem"
@@ -75,13 +76,9 @@ func TestSuspensionRequestsAreChecked(t *testing.T) {
 		apitest.WantProblem(t, r.Post(c.path, c.body), problem.InvalidField, c.field)
 	}
 	r.WantCheck(apitest.AccessToken(t), http.StatusOK)
-	for path, warning := range map[string]string{
-		apitest.ReinstateAlice: "was not suspended", "/v1/subjects/alice%0A/suspend": "line feed",
-	} {
-		got := apitest.Decode[revoke.Receipt](t, r.Post(path, `{}`).Body)
-		if len(got.Warnings) != 1 || !strings.Contains(got.Warnings[0], warning) {
-			t.Errorf("%s: warnings %q", path, got.Warnings)
-		}
+	got := apitest.Decode[revoke.Receipt](t, r.Post(apitest.ReinstateAlice, `{}`).Body)
+	if len(got.Warnings) != 1 || !strings.Contains(got.Warnings[0], "was not suspended") {
+		t.Errorf("warnings %q", got.Warnings)
 	}
 	r.WantCheck(apitest.AccessToken(t), http.StatusOK)
 	apitest.WantStatus(t, apitest.New(t).Post(apitest.SuspendAlice, `{}`),
@@ -102,7 +99,9 @@ func TestDecisionsReachASuspensionFromBeforeAnAlias(t *testing.T) {
 	} {
 		r, node := apitest.NewSuspensionRig(t)
 		old := strings.Replace(c.alias, "*", "login", 1)
-		apitest.WantStatus(t, r.Post(apitest.SuspendAlice, `{"iss":"`+old+`"}`), http.StatusCreated)
+		if _, err := node.Suspend(t.Context(), rescind.Suspension{Issuer: old, Subject: "alice"}, 0); err != nil {
+			t.Fatal(err)
+		}
 		during := apitest.AccessToken(t, "iss", old)
 		if err := r.Config.Verifier.SetIssuers([]token.TrustedIssuer{{
 			Issuer: "new", IssuerAliases: []string{c.alias}, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret,

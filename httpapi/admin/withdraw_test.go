@@ -16,7 +16,7 @@ func TestWithdrawalAtItsLimitGetsTheNodesReason(t *testing.T) {
 	r.Node.Err = fmt.Errorf("%w: too many issuers are withdrawn", rescind.ErrFull)
 	for body, want := range map[string]string{
 		`{"scope":"iss","iss":"https://other.example","withdraw":true}`: r.Node.Err.Error(),
-		`{"scope":"iss","iss":"https://other.example"}`:                 problem.Full.Detail,
+		`{"scope":"iss"}`: problem.Full.Detail,
 	} {
 		rec := r.Post("/v1/revocations", body)
 		apitest.WantStatus(t, rec, http.StatusServiceUnavailable)

@@ -14,13 +14,11 @@ import (
 func TestRevocationsThatMayEndNothingGetWarnings(t *testing.T) {
 	t.Parallel()
 	r := apitest.New(t)
-	r.WantCheck(apitest.AccessToken(t, "sub", nil), http.StatusOK)
+	r.WantCheck(apitest.AccessToken(t, "sub", nil, "sid", nil, "client_id", "job"), http.StatusOK)
 	for body, want := range map[string]string{
-		`{"scope":"jti","id":"token-1"}`:                           "",
-		`{"scope":"sub","id":"alice"}`:                             "subject-claim",
-		`{"scope":"jti","id":"x","iss":"` + apitest.Issuer + `/"}`: "closest trusted issuer",
-		`{"scope":"jti","id":"x\r"}`:                               "carriage return",
-		`{"scope":"jti","id":"` + apitest.AccessToken(t) + `"}`:    "whole JWT",
+		`{"scope":"jti","id":"token-1"}`:      "",
+		`{"scope":"sub","id":"alice"}`:        "subject-claim", // Only a machine's token has lacked it.
+		`{"scope":"jti","id":"0x1a2b3c4d5e"}`: "pointer",
 	} {
 		rec := r.Post("/v1/revocations", body)
 		apitest.WantStatus(t, rec, http.StatusCreated)
@@ -33,16 +31,13 @@ func TestRevocationsThatMayEndNothingGetWarnings(t *testing.T) {
 			t.Errorf("%.40s: the bulk answer lacks %q: %s", body, want, bulk.Body)
 		}
 	}
-	apitest.WantLines(t, apitest.Scrape(t, r), "rescind_revocation_warnings_total 8")
-	if found := r.Findings(); !strings.Contains(found, "subject-claim") || !strings.Contains(found, "closest trusted") {
+	apitest.WantLines(t, apitest.Scrape(t, r), "rescind_revocation_warnings_total 4")
+	if found := r.Findings(); !strings.Contains(found, "subject-claim") {
 		t.Errorf("findings: %s", found)
 	}
 	r.WantCheck(apitest.AccessToken(t, "jti", "token-2", "sub", "bob"), http.StatusOK)
 	if found := r.Findings(); strings.Contains(found, "subject-claim") {
 		t.Errorf("a finding outlasts its cause: %s", found)
-	}
-	if strings.Contains(r.Log.String(), "eyJ") {
-		t.Error("the log holds a token")
 	}
 }
 

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"rescind"
 	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
@@ -108,14 +106,4 @@ func TestLogoutOfABrowser(t *testing.T) {
 	if wait := r.Node.Calls()[0].Timeout; wait > time.Second {
 		t.Errorf("the node waits for %v, and the proxy does not", wait)
 	}
-}
-
-// TestKeyIDOfASecret: the secret has no name here, but its tokens can be revoked by theirs.
-func TestKeyIDOfASecret(t *testing.T) {
-	r, named := apitest.New(t), jwt.NewWithClaims(jwt.SigningMethodHS256, apitest.Claims())
-	named.Header["kid"] = "k"
-	raw, _ := named.SignedString(apitest.Secret)
-	apitest.WantStatus(t, r.Ask("/v1/check", raw), 200)
-	apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"kid","id":"k"}`), 201)
-	apitest.WantStatus(t, r.Ask("/v1/check", raw), 401)
 }

@@ -173,6 +173,7 @@ func (e entrance) checkLogout(t *testing.T, user, path, place, state string) {
 	switch {
 	case e.refreshes(d) && (succeeded || got.Code == 401 || !mayRefuse):
 		t.Errorf("%s: the refresh token lives after %d %s", user, got.Code, got.Body)
+	case everywhere && state == "logged out" && got.Code == http.StatusForbidden: // It has spared the later logins.
 	case !succeeded && !mayRefuse && state != "empty" && state != "too large":
 		t.Errorf("%s: got %d %s", user, got.Code, got.Body)
 	case succeeded && !userless && state != "logged out" && e.refreshes(other) == everywhere:

@@ -49,6 +49,7 @@ func (e *Endpoints) EndNamedSession(w http.ResponseWriter, r *http.Request) erro
 	session := rescind.Key{Scope: rescind.ScopeSID, Issuer: iss, ID: strings.TrimPrefix(r.URL.Path, SessionPrefix)}
 	return e.Serve(w, r, logout.Request{
 		Revocation: rescind.Revocation{Key: session}, Protocol: logout.Session, Ack: ack, Timeout: timeout,
+		ByName: true,
 	})
 }
 
@@ -132,6 +133,7 @@ func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) 
 	if err = cmp.Or(err, req.Validate()); err != nil {
 		return err
 	}
+	req.ByName = true
 	return e.Serve(w, r, req)
 }
 

@@ -49,7 +49,7 @@ func TestWhatIsRevokedIsTold(t *testing.T) {
 	apitest.WantStatus(t, r.Do("DELETE", "/v1/sessions", apitest.AccessToken(t, "sub", "bob", "sid", "s-2"), "", ""),
 		http.StatusOK)
 	apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"sub","id":"carol"}`), http.StatusCreated)
-	apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"kid","id":"k"}`),
+	apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"client_id","id":"c"}`),
 		http.StatusCreated) // no session, so no event
 	apitest.WantStatus(t, r.Do("POST", "/v1/revocations/bulk", apitest.AdminToken,
 		"application/x-ndjson", `{"scope":"sid","id":"s-3"}`+"\n"), http.StatusOK)

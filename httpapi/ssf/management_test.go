@@ -17,6 +17,7 @@ import (
 	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/ssf"
 	"rescind/internal/testing/fixtures"
+	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )
@@ -55,6 +56,10 @@ func managed(t *testing.T, node *apitest.FakeNode, push string) *apitest.Rig {
 	return apitest.New(t, func(c *httpapi.Config) {
 		c.Transmitter = tx
 		c.Sessions, _ = issuer.New(issuer.Config{Issuer: apitest.TransmitterName, Keys: keys, Checker: node, Revoker: node})
+		trusted := token.TrustedIssuer{Issuer: apitest.Issuer, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret}
+		if err := c.Verifier.SetIssuers([]token.TrustedIssuer{trusted, c.Sessions.Trust()}); err != nil {
+			t.Fatal(err)
+		}
 	})
 }
 

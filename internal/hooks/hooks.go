@@ -50,6 +50,16 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// Recorded is nil except at a member with a database, at a follower, and in a command.
 	Recorded atomic.Pointer[Recorded]
 
+	// CheckTarget returns an error if the trusted issuers show that r can end no token. The caller stores nothing then.
+	CheckTarget func(r rescind.Revocation) error
+
+	// CheckMatch returns an error if the tokens so far show that a record under key matches none. The caller stores the
+	// record first, because later tokens may differ.
+	CheckMatch func(key rescind.Key) error
+
+	// OthersHaveKeys means that other code verifies the tokens, with keys that the verifier does not know.
+	OthersHaveKeys bool
+
 	// HasSeenOtherName reports whether the settings have named a token's user or session, whichever key revokes,
 	// differently from that token's standard claim.
 	HasSeenOtherName func(key rescind.Key) bool

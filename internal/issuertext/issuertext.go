@@ -96,6 +96,12 @@ func Issuer(name, text string) (token.TrustedIssuer, error) {
 	return c.issuer(name), nil
 }
 
+// HasSecret reports whether a text says that the issuer's tokens have an HMAC.
+func HasSecret(text string) bool {
+	var c claims
+	return json.Unmarshal([]byte(text), &c) == nil && c.HasSecret
+}
+
 func (c claims) issuer(name string) token.TrustedIssuer {
 	return token.TrustedIssuer{
 		Issuer:        name,

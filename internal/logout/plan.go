@@ -15,7 +15,7 @@ import (
 //	is not genuine               nothing (401)       nothing (401)
 //	has logged out everywhere    its session         the same tokens as the first time
 //	has expired                  its session         nothing (401), unless the issuer refreshes expired tokens
-//	has logged out               its session         its session, and the user's tokens that are no newer than it
+//	has logged out               its session         its session, and the user's tokens that are no newer (403)
 //	is valid                     its session         all tokens that the user has now
 //
 // A token that a trusted issuer has signed for another audience ends nothing either, but gets 403, because it stays

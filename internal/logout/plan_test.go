@@ -28,7 +28,14 @@ func TestPlan(t *testing.T) {
 		for everywhere, want := range map[bool]string{false: row.logout, true: row.everywhere} {
 			synctest.Test(t, func(t *testing.T) {
 				ended, err := endedBy(t, row.token, everywhere)
-				if ended != want || want != "" && err != nil || want == "" && token.Status(err) != 401 {
+				status := 200
+				switch {
+				case want == "":
+					status = 401
+				case everywhere && row.token == "has logged out":
+					status = 403
+				}
+				if ended != want || token.Status(err) != status {
 					t.Errorf("a token that %s, everywhere %v: %q has ended (%v), want %q", row.token, everywhere, ended, err, want)
 				}
 			})

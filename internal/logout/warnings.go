@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/misprint"
 	"rescind/internal/problem"
 )
 
@@ -52,8 +53,8 @@ func (w *Warnings) Of(key rescind.Key) []string {
 
 func (w *Warnings) ofKey(key rescind.Key) []string {
 	warnings := key.Warnings()
-	if misprint := Misprint(key.ID); misprint != "" {
-		warnings = append(warnings, "The identifier may match no token, because it "+misprint+".")
+	if flaw := misprint.Of(key.ID); flaw != "" && len(warnings) == 0 {
+		warnings = append(warnings, "The identifier may match no token, because it "+flaw+".")
 	}
 	if key.Scope == rescind.ScopeSub && w.OfSubject != nil {
 		warnings = append(warnings, w.OfSubject(key.Issuer, key.ID)...)

@@ -54,10 +54,6 @@ type Session struct {
 
 	// IsRetired reports that the token can never refresh again. It may be stolen, so it must not end later logins.
 	IsRetired bool
-
-	// MayBeHonest reports that a retired token may be its owner's newest, because a failover has lost its rotation or its
-	// own burst has overtaken it. Its holder must learn that "log out everywhere" has spared the later logins.
-	MayBeHonest bool
 }
 
 // Finder tells a logout about the sessions in the database.

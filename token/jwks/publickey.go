@@ -95,6 +95,9 @@ func newSet(keys []*Key) *Set {
 // Len returns the number of keys in s.
 func (s *Set) Len() int { return len(s.Keys) }
 
+// IgnoresKID reports whether the keys have no kids, so that [Set.Find] accepts a token with any kid.
+func (s *Set) IgnoresKID() bool { return s.nameless }
+
 // ByKID returns the first key with the given kid, or nil.
 func (s *Set) ByKID(kid string) *Key {
 	if named := s.named[kid]; len(named) > 0 {

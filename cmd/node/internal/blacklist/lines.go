@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"regexp"
 	"strings"
@@ -14,6 +15,9 @@ import (
 const (
 	// maxLine is the node's limit for a line of a bulk request.
 	maxLine = 80 << 10
+
+	// maxSkipped is how much of a longer line is read to find the next one.
+	maxSkipped = 16 << 20
 
 	// lookAhead is how many lines with text are searched for a header or for the end of a quoted field.
 	lookAhead = 50
@@ -76,6 +80,15 @@ func (l *lines) refuseBinary() error {
 	return l.err
 }
 
+// isBlank reports whether the file has no text at all.
+func (l *lines) isBlank() bool {
+	if len(bytes.Trim(l.start(), " \t\r\n\uFEFF")) > 0 {
+		return false
+	}
+	_, hasText := l.peek(0)
+	return !hasText && l.err == io.EOF
+}
+
 var (
 	documentStart = regexp.MustCompile(`^\s*(\[\s*([\[\]{"\d]|$)|\{[ \t]*[\r\n])`)
 	objectStart   = regexp.MustCompile(`^\s*\{\s*(["}]|$)`)
@@ -127,8 +140,12 @@ func (l *lines) read() {
 		// Files that were joined have a byte-order mark at the start of each part.
 		next.text = strings.TrimPrefix(strings.TrimRight(string(raw), "\r\n"), "\uFEFF")
 	}
-	for errors.Is(err, bufio.ErrBufferFull) {
-		_, err = l.in.ReadSlice(l.end)
+	for skipped := 0; errors.Is(err, bufio.ErrBufferFull); {
+		if skipped += len(raw); skipped > maxSkipped {
+			l.err = fmt.Errorf("line %d does not end within 16 MiB; put one entry on each line", l.number)
+			return
+		}
+		raw, err = l.in.ReadSlice(l.end)
 	}
 	l.err = err
 	complete := err == nil || err == io.EOF

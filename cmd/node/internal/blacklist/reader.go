@@ -38,6 +38,9 @@ type Options struct {
 	// words that repeat.
 	Insist bool
 
+	// AllowEmpty accepts a file without any text. Such a file usually comes from an export that has failed.
+	AllowEmpty bool
+
 	stripped string // StripPrefix, once a row has had it
 
 	randomLength int // see base64Sample.usualLength
@@ -101,6 +104,11 @@ func Open(in io.Reader, opts Options) (*Reader, error) {
 	if err := lines.refuseBinary(); err != nil {
 		return nil, err
 	}
+	if lines.isBlank() && !opts.AllowEmpty {
+		return nil, errors.New("the file is empty, so the export may have failed; if the list has no entries, pass " +
+			"--allow-empty")
+	}
+
 	r := &Reader{Unit: "line", lines: lines, judge: judge{opts: &opts}}
 	objects := &objects{opts: &opts}
 	switch {
@@ -133,8 +141,11 @@ func Open(in io.Reader, opts Options) (*Reader, error) {
 // judgeSample returns an error if the first rows show that nothing must be sent. Otherwise it adds the note or the
 // warning that they call for.
 func (r *Reader) judgeSample(opts *Options) error {
-	if r.sampled[0].err == io.EOF {
-		r.Notes = append(r.Notes, "the file has no rows; check that the export has worked")
+	switch err := r.sampled[0].err; {
+	case err == io.EOF:
+		r.Notes = append(r.Notes, "the file has no rows")
+	case err != nil:
+		return err
 	}
 	ids := make(map[string][]string)
 	for i, row := range r.sampled {

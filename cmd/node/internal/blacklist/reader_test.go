@@ -87,8 +87,8 @@ var (
 func TestTables(t *testing.T) {
 	const end = "2026-12-31 10:00:00+00"
 	check(t, map[string]file{
-		"empty":       {text: ""},
-		"blank":       {text: "\n \n"},
+		"empty":       {text: "", want: "0 !--allow-empty"},
+		"blank":       {text: "\uFEFF\n \n", want: "0 !--allow-empty"},
 		"header only": {text: "jti,exp\n"},
 		"psql csv":    {text: "id,jti,exp\n1,a," + end + "\n\n2,b,\n", want: "2 jti a END / 4 jti b"},
 		"psql text": {
@@ -270,7 +270,7 @@ func TestDoubtfulIdentifiersGetAWarning(t *testing.T) {
 		strings.Repeat("0a", 32):             "hash", strings.Repeat("x", 43): "signature",
 		"jti\n" + strings.ToUpper(uuid): "upper case",
 	} {
-		r, err := Open(strings.NewReader(text), Options{Insist: true})
+		r, err := Open(strings.NewReader(text), Options{Insist: true, AllowEmpty: true})
 		if err != nil {
 			t.Fatalf("%q: %v", text, err)
 		}

@@ -22,7 +22,7 @@ import (
 )
 
 // fileFlags are the flags of `revoke` that only --file takes.
-var fileFlags = []string{"id-column", "expires-column", "strip-prefix", "timezone", "insist", "dry-run"}
+var fileFlags = []string{"id-column", "expires-column", "strip-prefix", "timezone", "insist", "allow-empty", "dry-run"}
 
 func addFileFlags(fs *pflag.FlagSet) {
 	fs.String("id-column", "", "with --file: the column with the identifier or token, by name or by position from 1")
@@ -30,7 +30,9 @@ func addFileFlags(fs *pflag.FlagSet) {
 	fs.String("strip-prefix", "", "with --file: a key prefix to remove from each identifier, such as blacklist:")
 	fs.String("timezone", "", "with --file: the time zone of dates that have none, such as UTC or Europe/Berlin")
 	fs.Bool("insist", false, "with --file: accept a table that seems to list valid tokens, identifiers that seem to "+
-		"have a key prefix or are words that repeat, and rows that match no token at this node")
+		"have a key prefix or are words that repeat, and rows that may match no token at this node")
+	fs.Bool("allow-empty", false, "with --file: accept a file without any text, as mysql --batch writes for an empty "+
+		"table; a header without rows needs no flag")
 	fs.Bool("dry-run", false, "with --file: print how the first rows are understood and check the others, without "+
 		"asking a node")
 }
@@ -42,6 +44,7 @@ func (f revokeFlags) fileOptions() (opts blacklist.Options, err error) {
 		IDColumn: f.value("id-column"), ExpiresColumn: f.value("expires-column"),
 	}
 	opts.Insist, _ = f.GetBool("insist")
+	opts.AllowEmpty, _ = f.GetBool("allow-empty")
 	if f.Changed("strip-prefix") {
 		opts.StripPrefix = new(f.value("strip-prefix"))
 	}
@@ -73,7 +76,7 @@ func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags) er
 		}
 	}
 	defer bar.End()
-	rows, err := blacklist.Open(in, opts)
+	rows, err := blacklist.Open(&interruptible{ctx: ctx, in: in}, opts)
 	if err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}

@@ -45,6 +45,7 @@ func RevokeCommand() *cobra.Command {
 --file takes NDJSON, a JSON array, a table with a header (CSV, TSV, or as psql and mysql print it), or one
 identifier or token on each line. --scope and --iss apply to rows that name none. Expired rows are skipped and
 counted. A row that fails stops no other, and it is safe to send a file again. Try a file with --dry-run first.
+An empty file is an error. A row may have 80 KiB, and the command gives up on a line of over 16 MiB.
 A whole token in a file ends only that token; with --scope sid, it ends its session.
 
 A revocation does not end exactly at its expiry. To allow for clock skew, each node enforces it for at least
@@ -59,8 +60,8 @@ requires confirmed the revocation within --timeout; it is in effect and continue
 cannot reach a member also causes code 5, and holds the revocation only in memory: repeat the command until it
 exits with 0.
 
-If the node suspects that a revocation matches no token, it still stores the revocation, and the command
-prints a warning on standard error.`}
+A revocation that is known to end nothing fails, such as one for an issuer that the node does not trust. If
+the node only suspects that, the command prints a warning on standard error.`}
 	fs := Flags(cmd)
 	for _, f := range revocationFlags {
 		fs.String(f[0], "", f[1])

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/issuertext"
 	"rescind/internal/offline"
 	"rescind/internal/storage/sqldb"
@@ -98,5 +99,6 @@ func newVerifier(ctx context.Context, row sqllog.Settings, node token.Checker) (
 	if err != nil {
 		return nil, sqldb.Unfit("the settings in rescind_settings are invalid: " + err.Error())
 	}
+	hooks.Of(verifier).OthersHaveKeys = !issuertext.HasSecret(row.Claims)
 	return verifier, nil
 }

@@ -1,12 +1,24 @@
-package logout
+// Package misprint recognises identifiers that a program has formatted or read wrongly. Identifiers are compared byte
+// for byte, so a revocation of such a text ends nothing.
+package misprint
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+	"unicode"
 
-// Misprint reports whether id looks like what a program prints for a value of the wrong type. A common cause is a
-// number from map claims, which is a float64. The result completes the sentence "the identifier ...", and repeats
-// nothing of id. It is "" if id looks clean. Misprint does not allocate.
-func Misprint(id string) string {
+	"rescind"
+)
+
+// Of reports whether id looks like what a program prints for a value of the wrong type, or like a line that was not
+// trimmed. A common cause is a number from map claims, which is a float64. The result completes the sentence "the
+// identifier ...", and repeats nothing of id. It is "" if id looks clean. Of does not allocate.
+func Of(id string) string {
 	switch {
+	case strings.HasPrefix(id, rescind.DerivedIDPrefix):
+		return ""
+	case id != strings.TrimSpace(id), strings.ContainsFunc(id, isStray):
+		return "has a space at one end, a line break or another invisible character; pass the value without it"
 	case strings.HasPrefix(id, "%!"):
 		return "is the output of a fmt verb that does not fit its value; format the value with strconv"
 	case id == "<nil>":
@@ -19,6 +31,17 @@ func Misprint(id string) string {
 	}
 	return ""
 }
+
+// isStray reports whether r is a control character, a byte order mark or a zero-width space. The other invisible
+// characters occur in names, as the joiners do in Persian.
+func isStray(r rune) bool { return unicode.IsControl(r) || r == '\uFEFF' || r == '\u200B' }
+
+// IsJWT reports whether id is a whole token in place of one of its claims.
+func IsJWT(id string) bool { return strings.Contains(id, "eyJ") && wholeJWT.MatchString(id) }
+
+// wholeJWT matches a signed or encrypted token in compact form, also as it is copied from an
+// Authorization header or a JSON document. "eyJ" is how base64 starts a JSON object.
+var wholeJWT = regexp.MustCompile(`^[\s"']*((?i:bearer|dpop|jwt)\s+)?eyJ[\w=-]+(\.[\w=-]*){2,4}[\s"']*$`)
 
 // MayBePointer reports whether id looks like 0xc000012345. Unlike the other misprints, that is also a form of real IDs.
 // A longer hexadecimal number may be the address of a wallet.
