@@ -21,6 +21,9 @@ type signedToken struct {
 	key    *jwks.Key // the key that verified the signature
 	claims keptClaims
 
+	// checker answers as the verifier's Checker does, and may remember the token's hashes. It is nil unless cached is set.
+	checker Checker
+
 	decoded atomic.Pointer[decodedClaims] // set at most once, by cache.keepDecoded
 	noted   atomic.Bool                   // set by noteAccepted
 

@@ -219,7 +219,7 @@ func (s *shard) dropLocked(raw string) {
 // size estimates the memory of a cache entry: the token, its decoded claims, the strings that are copied from the
 // claims, and the structures that hold them. A list of short scopes takes several times the length of its text.
 func size(raw string, a *signedToken) int {
-	const entryBytes, stringBytes, rotationBytes = 1100, 16, 200
+	const entryBytes, stringBytes, rotationBytes = 1250, 16, 200
 	listed := cap(a.Audience) + cap(a.claims.sessionAud) + cap(a.scopes)
 	bytes := entryBytes + len(raw) + 2*len(a.Verified.claims) + stringBytes*listed + a.names.size()
 	if a.rotation != nil {
