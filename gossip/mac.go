@@ -102,14 +102,15 @@ func (a *authenticator) verifyMAC(p *peer, m Message, b wire.Tagged) bool {
 	return true
 }
 
-// batchMACs returns one MAC of b for each admitted peer whose public key is known.
+// batchMACs returns one MAC of b for each peer that this node may have called a member, and whose public key is known.
+// Such a peer takes a batch without its MAC for a forgery.
 func (a *authenticator) batchMACs(b *Batch) (macs []uint64) {
 	if a.key.IsZero() {
 		return nil
 	}
 	hash := a.hasher.Sum(a.self, a.epoch, b)
 	for _, p := range a.peers.all() {
-		if p.admission.isAdmitted() && !p.hasLeft() && a.macKey(p) != nil {
+		if (p.admission.isAdmitted() || p.admission.isVouchedFor()) && !p.hasLeft() && a.macKey(p) != nil {
 			macs = append(macs, p.keys.mac.BatchMAC(hash))
 		}
 	}
@@ -130,7 +131,9 @@ func (a *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
 
 	// A batch that p's latest heartbeat has overtaken may date from before p knew this node, as a gossiped one can.
 	isRecent := b.Last() > p.current.claims.latestHeartbeat().Head
-	shouldHaveMAC := p.current.echo.coversUs() && !p.mayBeQuiet() && len(b.Codes) < wire.MaxBatchMACs
+
+	// A writer to the shared log counts the other writers before it has admitted them, and drops them if it falls quiet.
+	shouldHaveMAC := p.current.echo.coversUs() && !p.usesSharedLog() && len(b.Codes) < wire.MaxBatchMACs
 	if isRecent && shouldHaveMAC {
 		a.refused.Numbers++
 	}

@@ -110,6 +110,28 @@ func TestAnOvertakenBatchWithoutAMACIsNoForgery(t *testing.T) {
 	}
 }
 
+// A writer can tell a peer that it counts as a member before the peer's echo has admitted it.
+func TestAFirstBatchBeforeTheAdmissionIsNoForgery(t *testing.T) {
+	for why, count := range map[string]func(writer, receiver *peer){
+		"another member vouches": func(_, receiver *peer) { receiver.admission.vouch() },
+		"both use the shared log": func(writer, receiver *peer) {
+			writer.current.stream.joinSharedLog()
+			receiver.current.stream.joinSharedLog()
+		},
+	} {
+		a, b := twoWithKeys(t)
+		receiver := a.peers.get(b.cfg.Origin)
+		receiver.admission.admitted = false
+		count(b.peers.get(a.cfg.Origin), receiver)
+		a.Ready(2 * time.Second)
+		a.Propose(freshRecords(0, 1))
+		b.Step(2*time.Second, a.Ready(2 * time.Second).Send[0].Message)
+		if b.refused.Numbers != 0 {
+			t.Errorf("%s: the batch counts as forged", why)
+		}
+	}
+}
+
 // A third party's records are trusted only if they were requested, and only within the length that the origin has
 // stated.
 func TestAnswersOfThirdMembers(t *testing.T) {

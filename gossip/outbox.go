@@ -58,7 +58,7 @@ func (o *outbox) batchCapacity(peers int) int {
 	return max(1, min(maxBatch, o.broadcastLimit-(macBytes+recordfmt.Size-1)/recordfmt.Size))
 }
 
-// broadcastBatch queues a batch with one MAC for each admitted peer. If the MACs do not fit in one message, each peer
+// broadcastBatch queues a batch with one MAC for each member. If the MACs do not fit in one message, each peer
 // gets a message of its own.
 func (o *outbox) broadcastBatch(b *Batch) {
 	if b.Codes = o.auth.batchMACs(b); len(b.Codes) <= wire.MaxBatchMACs {
