@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -37,10 +39,20 @@ func atEachRole(t *testing.T, test func(*testing.T, guard.Node)) {
 	})
 }
 
+// logOut repeats a logout while it gets 503, as a client would. A guard waits for two seconds, which a busy machine can
+// exceed.
+func logOut(handler http.HandlerFunc, raw string) (answer *httptest.ResponseRecorder) {
+	fixtures.Poll(func() bool {
+		answer = call(handler, "/", raw)
+		return answer.Code != http.StatusServiceUnavailable
+	})
+	return answer
+}
+
 func TestRenamedIssuerKeepsItsRevocations(t *testing.T) {
 	atEachRole(t, func(t *testing.T, node guard.Node) {
 		old, ada := newGuard(t, node, guard.Config{}), mint(claims{"sub": "ada", "iss": "shop"})
-		want(t, call(old.Logout, "/", ada), 200, "")
+		want(t, logOut(old.Logout, ada), 200, "")
 		wantErr(t, fixtures.UntilConfirmed(func() error { return old.Suspend(t.Context(), "bob") }), nil)
 
 		renamed := newGuard(t, node, guard.Config{
@@ -57,7 +69,7 @@ func TestLogoutEndsRefreshTokenWithoutUserClaim(t *testing.T) {
 	atEachRole(t, func(t *testing.T, node guard.Node) {
 		g := newGuard(t, node, guard.Config{UserClaim: "uid"})
 		ada, bob := mint(claims{"sub": "ada", "type": "refresh"}), mint(claims{"sub": "bob", "type": "refresh"})
-		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "ada", "uid": 7})), 200, "")
+		want(t, logOut(g.LogoutEverywhere, mint(claims{"sub": "ada", "uid": 7})), 200, "")
 		wantErr(t, errOf(g.CheckRefresh(t.Context(), ada)), token.ErrRevoked)
 		wantErr(t, errOf(g.CheckRefresh(t.Context(), bob)), nil)
 		wantErr(t, errOf(g.CheckRefresh(t.Context(), mint(claims{"sub": "ada", "type": "refresh"}))), nil)
@@ -68,7 +80,7 @@ func TestSubjectThatLooksPrefixedEndsOnlyItself(t *testing.T) {
 	atEachRole(t, func(t *testing.T, node guard.Node) {
 		g := newGuard(t, node, guard.Config{Issuer: token.TrustedIssuer{SubjectPrefixClaim: "tenant"}})
 		user, other := mint(claims{"sub": "1", "tenant": "acme"}), mint(claims{"sub": "acme:1", "jti": "other"})
-		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "acme:1"})), 200, "")
+		want(t, logOut(g.LogoutEverywhere, mint(claims{"sub": "acme:1"})), 200, "")
 		want(t, call(me(g), "/", other), 401, "revoked")
 		want(t, call(me(g), "/", user), 200, "acme:1")
 	})
@@ -93,7 +105,7 @@ func TestConstantIDEndsOnlyThatToken(t *testing.T) {
 	atEachRole(t, func(t *testing.T, node guard.Node) {
 		here, there := newGuard(t, node, guard.Config{}), newGuard(t, node, guard.Config{})
 		own := mint(claims{"jti": "1", "sub": "ada"})
-		want(t, call(here.Logout, "/", own), 200, `"ended":"token"`)
+		want(t, logOut(here.Logout, own), 200, `"ended":"token"`)
 		want(t, call(me(there), "/", own), 401, "revoked")
 		want(t, call(me(there), "/", mint(claims{"jti": "1", "sub": "bob"})), 200, "bob")
 		want(t, call(me(there), "/", mint(claims{"jti": "1", "sub": "ada", "device": 2})), 200, "ada")

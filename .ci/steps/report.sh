@@ -22,6 +22,8 @@ reported() { # COMMAND ...
 name_failures() { # OUTPUT
   grep -m4 -oE '^(--- FAIL: \S+|FAIL\s+\S+|(panic|fatal error|goleak): .*|WARNING: DATA RACE|SIG[A-Z]+: .*)' "$1" |
     tr '\t\n' ' ;' >>"$CI_WHY" || true
+  # The first complaint of a test that failed, which a log that was cut may lack.
+  failures "$1" | grep -m1 -oE '\w+\.go:[0-9]+: .{1,300}' >>"$CI_WHY" || true
   # After a timeout, go test marks no test as failed. It lists the tests that were still running.
   grep -m1 -A5 'running tests:$' "$1" | grep -oE '(Test|Fuzz|Example)\S* \(.*' | tr '\n' ';' >>"$CI_WHY" || true
 }

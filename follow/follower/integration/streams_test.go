@@ -188,6 +188,13 @@ func TestStreamsEndWhereTheNodeCannotKnow(t *testing.T) {
 		for _, n := range []anyNode{nodes[0], nodes[1], nodes[2], pod} {
 			fixtures.Eventually(t, "the node is ready", n.KnowsTime)
 		}
+		// To a follower, a clock that is set forward looks like a sleep, so it is out of touch until its next echo.
+		for _, h := range hosts {
+			fixtures.Eventually(t, "the node is in touch", func() bool {
+				_, err := h.verifier.Verify(raw)
+				return err == nil
+			})
+		}
 	}
 	for i, skew := range []*atomic.Int64{&memberSkew, &podSkew} {
 		awaitReady()
