@@ -29,7 +29,7 @@ func TestFilesAndTokensAsPeopleSaveThem(t *testing.T) {
 	put(t, "issuers", `[{"issuer":"https:\/\/id.test","hs256-secret-file":"secret"}]`)
 	addr := freePorts(t, 1)[0]
 	settings := []string{"--tokens.issuers=issuers", "--admin.token-file=admin", "--http.addr", addr,
-		"--shutdown.delay=0s"}
+		"--shutdown.delay=0s", "--data.dir=rescind-data", alone}
 	t.Setenv("RESCIND_FOLLOWER_KEY", "of another program")
 
 	expect := func(code int, want, stdin string, args ...string) {

@@ -25,7 +25,7 @@ func TestOperatorByCertificateFile(t *testing.T) {
 	ended := make(chan int, 1)
 	var log lockedBuffer
 	go func() {
-		ended <- run(ctx, []string{"serve", "--http.addr", addr, "--data.dir", file("data"),
+		ended <- run(ctx, []string{"serve", "--http.addr", addr, "--data.dir", file("data"), alone,
 			"--shutdown.delay", "0s", "--http.tls-cert-file", file("cert.pem"), "--http.tls-key-file", file("key.pem"),
 			"--admin.client-ca-file", file("cert.pem"), "--admin.client-crl-file", file("revoked.crl"),
 			"--admin.client-names", "cn:alice", "--admin.client-names=cn:bob"}, strings.NewReader(""), io.Discard, &log)

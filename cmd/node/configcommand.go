@@ -32,7 +32,9 @@ func configCommand() *cobra.Command {
 	return group("config", "Check or print the settings for 'rescind serve'",
 		withSettings(check, func(_ context.Context, e client.Env) error { return checkConfig(e, *embedded) }),
 		withSettings(print, func(_ context.Context, e client.Env) error {
-			cfg, err := usableConfig(e)
+			loader := serveLoader(e)
+			loader.StartsNode = false
+			cfg, err := usableConfig(loader)
 			if err != nil {
 				return err
 			}
@@ -74,9 +76,6 @@ func checkConfig(e client.Env, embedded bool) error {
 	}
 	fmt.Fprintln(e.Stderr, "rescind: the settings are good for a program that calls auto.Open; 'rescind serve' would "+
 		"need tokens.issuers too")
-	if hint != "" {
-		fmt.Fprintln(e.Stderr, "rescind: "+hint)
-	}
 	if cfg.StoresOnDisk() { // This command cannot see how that program was built.
 		fmt.Fprintln(e.Stderr, "rescind: the settings need a data directory, so build that program without the tag "+
 			"rescind_nodisk")
@@ -88,11 +87,11 @@ const databaseHint = "this command cannot see guard.Config.DB; if the program se
 	"RESCIND_STORE_KIND=sql"
 
 // loadReplica reads the settings as auto.Open does. Only the program knows whether it passes a database. gossip.off
-// reveals that it does. If the settings would merely suit a database better, hint says how to state that.
+// reveals that it does. If the settings would work with a database, hint says how to state that.
 func loadReplica(e client.Env) (_ *config.Config, hint string, _ error) {
-	loader := config.Loader{Args: e.Args, Environ: os.Environ(), Auto: true}
+	loader := config.Loader{Args: e.Args, Environ: os.Environ(), Auto: true, StartsNode: true}
 	cfg, err := loader.Load()
-	if err == nil && (cfg.InDatabase() || cfg.SeeksPeers() || cfg.Cluster.Alone) {
+	if err == nil {
 		return cfg, "", nil
 	}
 
@@ -100,11 +99,11 @@ func loadReplica(e client.Env) (_ *config.Config, hint string, _ error) {
 	withDatabase, databaseErr := loader.Load()
 	switch {
 	case databaseErr != nil:
-		return cfg, "", err
+		return nil, "", err
 	case withDatabase.Gossip.Off:
 		return withDatabase, "", nil
 	}
-	return cfg, databaseHint, err
+	return nil, databaseHint, err
 }
 
 // describesReplica reports whether the variables alone set up a node, and auto.Open accepts them. They then name no
@@ -115,13 +114,12 @@ func describesReplica(e client.Env) bool {
 	if len(e.Args) > 0 || os.Getenv("RESCIND_CONFIG") != "" || namesURL || namesURLFile {
 		return false
 	}
-	c, _, err := loadReplica(e)
-	return err == nil && (c.SeeksPeers() || c.Cluster.Alone || c.Given("admin.addr") || c.Given("store.empty-until") ||
-		c.InDatabase())
+	_, _, err := loadReplica(e)
+	return err == nil
 }
 
 func checkServe(e client.Env) error {
-	cfg, err := usableConfig(e)
+	cfg, err := usableConfig(serveLoader(e))
 	if err != nil {
 		return err
 	}
@@ -136,9 +134,9 @@ func checkServe(e client.Env) error {
 	return nil
 }
 
-// usableConfig returns the settings if serve could start with them.
-func usableConfig(e client.Env) (*config.Config, error) {
-	cfg, err := loadConfig(e)
+// usableConfig returns the settings if they are valid, and so are the files that they name.
+func usableConfig(loader config.Loader) (*config.Config, error) {
+	cfg, err := loadConfig(loader)
 	if err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func TestConfigCheckFindsWhatStopsServe(t *testing.T) {
 		put(t, file, "tokens:\n  issuers:\n  - issuer: https://idp.example\n    "+entry+"\n")
 		var out bytes.Buffer
 		code := run(t.Context(),
-			[]string{"config", "check", "--config", file, "--data.dir", filepath.Join(dir, "data")}, nil, &out, &out)
+			[]string{"config", "check", "--config", file, "--data.dir", filepath.Join(dir, "data"), alone}, nil, &out, &out)
 
 		if (code == 0) != (says == "") || !strings.Contains(out.String(), says) {
 			t.Errorf("%s\nis answered by %d, %s", entry, code, out.String())
@@ -73,6 +73,8 @@ func TestConfigCheckReadsEveryFile(t *testing.T) {
 		args := append([]string{"config", "check", "--data.dir", dir, "--" + s.Key, "gone"}, beside[s.Key]...)
 		if strings.HasPrefix(s.Key, "nats.") {
 			args = append(args, "--nats.url", "nats://127.0.0.1:1", "--node.name=a", "--cluster.members=a")
+		} else if s.Key != "follow.key-file" {
+			args = append(args, alone)
 		}
 		var out bytes.Buffer
 		if code := run(t.Context(), args, nil, &out, &out); code == client.ExitOK ||
@@ -92,7 +94,7 @@ func TestConfigCheckWarns(t *testing.T) {
 		secret+"\n")
 	good := []string{
 		"--config", file, "--gossip.join", "127.0.0.1:1", "--node.name=a", "--cluster.members=a,b,c",
-		"--admin.token-file", secret,
+		"--admin.token-file", secret, "--data.dir", dir,
 	}
 	for _, c := range []struct {
 		mode os.FileMode
@@ -102,7 +104,7 @@ func TestConfigCheckWarns(t *testing.T) {
 		{0o600, good, nil},
 		{0o600, []string{"--config", file, "--cluster.follow", "127.0.0.1:1", "--admin.token-file", secret}, nil},
 		{0o644, good, []string{"admin.token-file: every user", "tokens.issuers[0].hs256-secret-file: every user"}},
-		{0o600, nil, []string{"tokens.issuers is empty", "neither gossip.join nor nats.url", "admin.token-file is not set"}},
+		{0o600, []string{"--data.dir", dir, alone}, []string{"tokens.issuers is empty", "admin.token-file is not set"}},
 	} {
 		if c.mode != 0o600 && !fixtures.HasFileModes {
 			continue

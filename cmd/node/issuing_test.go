@@ -48,6 +48,7 @@ func TestAnotherAlgorithm(t *testing.T) {
 		args := []string{
 			"config", "check", "--admin.token-file", filepath.Join(dir, "admin.token"), "--issuer.algorithm", algorithm,
 			"--issuer.url", "https://auth.example", "--issuer.keys-file", filepath.Join(dir, "issuer.jwks"),
+			"--data.dir", dir, alone,
 		}
 		return run(t.Context(), args, nil, &out, &out)
 	}

@@ -29,6 +29,9 @@ var get, put = fixtures.ReadText, fixtures.ReplaceFile
 // noPeers is for a node that gossips and stays alone. It becomes ready only after its join timeout.
 const noPeers = "--cluster.join-timeout=100ms"
 
+// alone is for a node without a database, seeds, NATS or a parent.
+const alone = "--cluster.alone=true"
+
 type lockedBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -108,8 +111,8 @@ func TestBadInput(t *testing.T) {
 		"unknown command": {[]string{"sevre"}, 2, "unknown command 'rescind sevre'"},
 		"help":            {[]string{"--help"}, 0, "healthcheck"},
 		"bad setting":     {[]string{"config", "check", "--log.level", "loud"}, 2, "debug, info, warn or error"},
-		"missing secret":  {[]string{"config", "check", "--cluster.key-file", "/nonexistent"}, 2, "cluster.key-file"},
-		"good settings":   {[]string{"config", "check", "--log.level", "warn"}, 0, "good"},
+		"missing secret":  {[]string{"config", "print", "--cluster.key-file", "/nonexistent"}, 2, "cluster.key-file"},
+		"good settings":   {[]string{"config", "check", "--data.dir", "data", alone}, 0, "good"},
 		"too many nodes":  {[]string{"dev", "--nodes", "1000"}, 2, "--nodes"},
 		"no node there":   {[]string{"healthcheck", "--addr", "127.0.0.1:1"}, 3, "reach the node"},
 		"no token":        {[]string{"check", "--addr", "127.0.0.1:1"}, 2, "no token"},

@@ -33,6 +33,7 @@ http: {addr: "`+s.addr+`"}
 admin: {token-file: admin.token}
 data: {dir: "`+filepath.ToSlash(filepath.Join(s.dir, "data"))+`"}
 gossip: {bind: "127.0.0.1:0"}
+cluster: {alone: true}
 checks: {on-stale: serve} # The cluster is open.
 shutdown: {delay: 0s}
 tokens: {issuers: [{issuer: app, preset: simplejwt, hs256-secret-file: jwt.secret, `+fields+`}]}`)

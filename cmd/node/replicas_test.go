@@ -27,7 +27,7 @@ func says(t *testing.T, want int, args ...string) string {
 func TestConfigCommandsWithTheMemoryStore(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "node.yaml")
-	printed := says(t, 0, "config", "print", "--store.kind=memory")
+	printed := says(t, 0, "config", "print", "--store.kind=memory", alone)
 	if !strings.Contains(printed, "ack: majority #") || !strings.Contains(printed, "forget-after: 30s #") {
 		t.Errorf("the defaults of the store are missing:\n%s", printed)
 	}

@@ -67,13 +67,18 @@ func setSwitch(c *cobra.Command, arg string) bool {
 // runServe runs one node until ctx ends.
 func runServe(ctx context.Context, e client.Env) error {
 	return server.Serve(ctx, e.Stderr, server.Options{
-		Load: func() (*config.Config, error) { return loadConfig(e) }, Version: buildVersion(),
+		Load: func() (*config.Config, error) { return loadConfig(serveLoader(e)) }, Version: buildVersion(),
 	})
 }
 
-// loadConfig reads the settings from the command's arguments, the environment and the settings file.
-func loadConfig(e client.Env) (*config.Config, error) {
-	cfg, err := config.Loader{Args: e.Args, Environ: os.Environ(), CgroupMemory: admission.CgroupMemory}.Load()
+// serveLoader reads the settings of a server from the command's arguments, the environment and the settings file.
+func serveLoader(e client.Env) config.Loader {
+	return config.Loader{Args: e.Args, Environ: os.Environ(), CgroupMemory: admission.CgroupMemory, StartsNode: true}
+}
+
+// loadConfig turns problems with the settings into a usage error.
+func loadConfig(loader config.Loader) (*config.Config, error) {
+	cfg, err := loader.Load()
 	if _, invalid := errors.AsType[*config.Error](err); invalid {
 		return nil, &client.ExitError{Code: client.ExitUsage, Err: err}
 	}

@@ -52,8 +52,7 @@ func serveIn(t *testing.T, more string) *served {
 	go func() {
 		ended <- run(ctx,
 			[]string{"serve", "--config", s.file("node.yaml"), "--http.addr", s.addr, "--data.dir", s.file("data"),
-				"--shutdown.delay", "0s"}, strings.NewReader(""), io.Discard, &s.log)
-
+				"--shutdown.delay", "0s", alone}, strings.NewReader(""), io.Discard, &s.log)
 	}()
 	t.Cleanup(func() {
 		stop()

@@ -28,19 +28,24 @@ func TestStatusNamesTheStore(t *testing.T) {
 // The variables are those of docs/library/deploy.md.
 func TestCheckEmbeddedWithADatabase(t *testing.T) {
 	t.Setenv("RESCIND_CLUSTER_KEY", someClusterKey)
-	for _, platform := range []string{"KUBERNETES_SERVICE_HOST", "DYNO", "K_SERVICE"} {
-		t.Run(platform, func(t *testing.T) {
-			t.Setenv(platform, "x")
-			expectCommand(t, client.ExitUsage, "", "config check --embedded", "guard.Config.DB", "RESCIND_STORE_KIND=sql")
+	expectCommand(t, client.ExitUsage, "", "config check --embedded", "guard.Config.DB", "RESCIND_STORE_KIND=sql")
 
-			const good = "good for a program that calls auto.Open with guard.Config.DB"
-			t.Setenv("RESCIND_STORE_KIND", "sql")
-			expectCommand(t, client.ExitOK, "", "config check --embedded", good, "!warning")
+	const good = "good for a program that calls auto.Open with guard.Config.DB"
+	t.Setenv("RESCIND_STORE_KIND", "sql")
+	expectCommand(t, client.ExitOK, "", "config check --embedded", good, "!warning")
 
-			t.Setenv("RESCIND_STORE_KIND", "")
-			t.Setenv("RESCIND_GOSSIP_OFF", "true")
-			expectCommand(t, client.ExitOK, "", "config check --embedded", good, "!warning")
-			expectCommand(t, client.ExitOK, "", "config check", good)
-		})
+	t.Setenv("RESCIND_STORE_KIND", "")
+	t.Setenv("RESCIND_GOSSIP_OFF", "true")
+	expectCommand(t, client.ExitOK, "", "config check --embedded", good, "!warning")
+	expectCommand(t, client.ExitOK, "", "config check", good)
+}
+
+func TestOnlyAServerThatStartsNeedsAStore(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, command := range []string{"serve", "config check"} {
+		expectCommand(t, client.ExitUsage, "", command+" --http.addr=127.0.0.1:0", "name a store", "RESCIND_CLUSTER_ALONE")
 	}
+	expectCommand(t, client.ExitOK, "", "config print", `dir: ""`)
+	expectCommand(t, client.ExitOK, "", "keys generate")
+	expectCommand(t, client.ExitOK, "", "keys follower")
 }

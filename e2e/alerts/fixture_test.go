@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -149,6 +150,8 @@ func (f *fixture) trio(settings object) (a, b, c *node) {
 // set changes the file of settings, which a running node reads again by itself.
 func (n *node) set(settings object) *node {
 	maps.Copy(n.settings, settings)
+	n.settings["cluster.alone"] = !slices.ContainsFunc([]string{"gossip.join", "nats.url", "cluster.follow"},
+		func(key string) bool { return n.settings[key] != nil && n.settings[key] != "" })
 	file := map[string]object{}
 	for key, value := range n.settings {
 		section, name, _ := strings.Cut(key, ".")

@@ -86,6 +86,7 @@ func (p *project) serve(settings string, flags ...string) *launch.Process {
 	env := []string{
 		"RESCIND_HTTP_ADDR=" + strings.TrimPrefix(p.rescind, "http://"),
 		"RESCIND_DATA_DIR=data",
+		"RESCIND_CLUSTER_ALONE=true",
 		"RESCIND_CLUSTER_KEY_FILE=keys/cluster.key",
 		"RESCIND_ADMIN_TOKEN_FILE=keys/admin.token",
 	}

@@ -28,7 +28,7 @@ func newPair(t *testing.T) pair {
 }
 
 func (p pair) serveMember(data string, more ...string) *launch.Process {
-	own := []string{"--cluster.key-file", "cluster.key", "--data.dir", data, "--follow.listen", p.feed}
+	own := []string{"--cluster.key-file", "cluster.key", "--data.dir", data, "--follow.listen", p.feed, alone}
 	process := p.serve(p.member, slices.Concat(pairSettings, own, more)...)
 	p.awaitFreshness(p.member, http.StatusOK)
 	return process

@@ -3,7 +3,6 @@ package server
 import (
 	"encoding/json"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -31,7 +30,7 @@ func TestServeFollows(t *testing.T) {
 	for _, own := range [][]string{
 		{
 			"--node.name", "member", "--http.addr", member, "--cluster.key-file", "cluster.key", "--data.dir", "data",
-			"--follow.listen", memberFeed, "--tokens.issuers", "issuers.yaml",
+			"--follow.listen", memberFeed, "--tokens.issuers", "issuers.yaml", alone,
 			"--issuer.url", "http://127.0.0.1:8081", "--issuer.keys-file", "issuer.jwks",
 		},
 		{
@@ -97,7 +96,4 @@ func TestServeFollows(t *testing.T) {
 		return strings.Contains(status, "2 including those below relays") && strings.Contains(status, "└─ 1 below it") &&
 			strings.Contains(status, "\nstalest")
 	})
-	if left, err := os.ReadDir(w.file("rescind-data")); err == nil {
-		t.Errorf("a follower has made a data directory: %v", left)
-	}
 }

@@ -112,7 +112,7 @@ func startOpenNode(t *testing.T, prepare string, more ...string) *openNode {
 		"-c", prepare + ` exec "$0" "$@"`, launch.Rescind(t),
 		"serve", "--http.addr", n.http, "--admin.addr", n.admin, "--grpc.addr", n.grpc, "--gossip.bind", n.gossip,
 		"--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token", "--shutdown.delay", "0s",
-		loneName, loneMember,
+		loneName, loneMember, onDisk, alone,
 	}, more...)...)
 	cmd.Dir = w.dir
 	n.Process = launch.Start(t, "the node", cmd)

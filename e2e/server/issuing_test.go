@@ -23,11 +23,11 @@ func TestServeIssues(t *testing.T) {
 		"--issuer.keys-file", "issuer.jwks", "--issuer.algorithm", "EdDSA", "--issuer.refresh-grace", "1ms",
 		"--issuer.retry-until-used=false", "--tokens.issuers", "issuers.yaml",
 	})
-	w.expect(w.checkConfig(settings...), 0, "")
-	if w.checkConfig(withoutKeys...).Code == 0 {
+	w.expect(w.checkConfig(append(settings, onDisk, alone)...), 0, "")
+	if w.checkConfig(append(withoutKeys, onDisk, alone)...).Code == 0 {
 		t.Error("an issuer without keys is good")
 	}
-	if w.checkConfig(append(settings, "--issuer.algorithm", "RS256")...).Code == 0 {
+	if w.checkConfig(append(settings, onDisk, alone, "--issuer.algorithm", "RS256")...).Code == 0 {
 		t.Error("keys for another algorithm are good")
 	}
 	for i, addr := range addrs {

@@ -107,7 +107,7 @@ func TestReleasedSettingsStillServe(t *testing.T) {
 	nats := site.New(t, site.Config{}).AddNATS(jetStream(t)).Addr()
 	parent := launch.FreeAddr(t)
 	w.start("serve", "--http.addr=127.0.0.1:0", "--follow.listen="+parent, "--cluster.name=shop",
-		"--cluster.key-file=cluster.key", "--cluster.transport-keys-file=cluster.key")
+		"--cluster.key-file=cluster.key", "--cluster.transport-keys-file=cluster.key", onDisk, alone)
 	collector := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(collector.Close)
 	roots := x509.NewCertPool()

@@ -12,7 +12,7 @@ func TestRevokePrintsWarningsOnStandardError(t *testing.T) {
 	w := newWorkspace(t)
 	addr := launch.FreeAddr(t)
 	w.serve(addr, "--gossip.bind", "127.0.0.1:0", "--admin.token-file", "admin.token", "--tokens.issuers", "issuers.yaml",
-		loneName, loneMember)
+		loneName, loneMember, onDisk, alone)
 
 	lines := strings.Repeat(`{"scope":"sub","id":"bob"}`+"\n", 25) + `{"scope":"sub","id":"e\u200cve"}`
 	for flags, want := range map[string][]string{

@@ -129,7 +129,7 @@ func TestHangupWhileStarting(t *testing.T) {
 	w := newWorkspace(t)
 	addr := launch.FreeAddr(t)
 	launch.Run(t, exec.Command("mkfifo", "-m", "600", w.file("pipe")))
-	p := w.start("serve", "--cluster.key-file", "pipe", "--http.addr", addr, "--shutdown.delay", "0s")
+	p := w.start("serve", "--cluster.key-file", "pipe", "--http.addr", addr, "--shutdown.delay", "0s", onDisk, alone)
 
 	pipe, err := os.OpenFile(w.file("pipe"), os.O_WRONLY, 0) // The call returns when the node reads its key.
 	launch.Must(t, err)

@@ -35,6 +35,7 @@ func TestInterfaces(t *testing.T) {
 		"--http.tls-cert-file", "cert.pem", "--http.tls-key-file", "key.pem",
 		"--admin.tokens-file", "admins.yaml", "--oauth.clients-file", "clients.yaml",
 		"--oauth.key-file", "oauth.jwks", "--oauth.issuer", "https://rescind.example", "--shutdown.delay", "0s",
+		onDisk, alone,
 	}
 	w.expect(w.checkConfig(args...), 0, "")
 	p := w.start(append([]string{"serve"}, args...)...)

@@ -25,12 +25,12 @@ func TestStatusLists(t *testing.T) {
 	w.write("home.yaml", "- {issuer: shop, hs256-secret-file: secret, publish-status: shop}\n")
 	w.write("away.yaml", fmt.Sprintf("- {issuer: shop, hs256-secret-file: secret, status-lists: '%s/statuslists/', "+
 		"status-jwks-url: '%[1]s/.well-known/jwks.json'}\n", base))
-	if w.checkConfig("--tokens.issuers", "home.yaml").Code == 0 {
+	if w.checkConfig("--tokens.issuers", "home.yaml", onDisk, alone).Code == 0 {
 		t.Error("a list without keys to sign it is accepted")
 	}
-	w.serve(home, "--data.dir", "home", "--tokens.issuers", "home.yaml",
+	w.serve(home, "--data.dir", "home", alone, "--tokens.issuers", "home.yaml",
 		"--oauth.issuer", base, "--oauth.key-file", "oauth.jwks", "--oauth.status-list-ttl", "1s")
-	w.serve(away, "--data.dir", "away", "--tokens.issuers", "away.yaml")
+	w.serve(away, "--data.dir", "away", alone, "--tokens.issuers", "away.yaml")
 
 	mint := func(index int) string {
 		raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{

@@ -96,6 +96,12 @@ func (w workspace) start(args ...string) *launch.Process {
 	return launch.Start(w.t, "rescind "+strings.Join(args, " "), w.command(args...))
 }
 
+// These settings are for a single node without a database.
+const (
+	onDisk = "--data.dir=rescind-data"
+	alone  = "--cluster.alone=true"
+)
+
 // serve starts a node at addr, and waits until it is ready.
 func (w workspace) serve(addr string, settings ...string) *launch.Process {
 	w.t.Helper()

@@ -184,7 +184,7 @@ func scrapeNodes(t *testing.T) map[string]map[string]bool {
 	config := filepath.Join(dir, "node.yaml")
 	cert, key, client := certificate(t, dir)
 	settings := "http: {addr: 127.0.0.1:0, tls-cert-file: " + cert + ", tls-key-file: " + key + "}\ndata: {dir: " +
-		filepath.Join(dir, "data") + "}\n" +
+		filepath.Join(dir, "data") + "}\ncluster: {alone: true}\n" +
 		"tokens:\n  issuers:\n    - {issuer: https://issuer.example, audience: [api], algorithms: [ES256], jwks-url: " +
 		"http://localhost:1/jwks,\n" +
 		"       status-lists: [https://localhost:1/], events-audience: [us], events-poll-url: https://localhost:1/poll,\n" +
@@ -202,7 +202,7 @@ func scrapeNodes(t *testing.T) map[string]map[string]bool {
 	dev := start(t, rescind, "dev", "--nodes", "2", "--http", "127.0.0.1:0", "--data", filepath.Join(dir, "dev"))
 	scrape(t, http.DefaultClient, "http://"+dev, found)
 	scrape(t, client, "https://"+start(t, rescind, "serve", "--config", config), found)
-	inMemory := start(t, rescind, "serve", "--store.kind", "memory", "--http.addr", "127.0.0.1:0")
+	inMemory := start(t, rescind, "serve", "--store.kind", "memory", "--cluster.alone=true", "--http.addr", "127.0.0.1:0")
 	scrape(t, http.DefaultClient, "http://"+inMemory, found)
 	withDatabase := start(t, rescind, "serve", "--store.url", "postgres://app@127.0.0.1:1/app", "--store.kind", "sql",
 		"--cluster.key-file", filepath.Join(dir, "cluster.key"), "--gossip.off=true", "--http.addr", "127.0.0.1:0")

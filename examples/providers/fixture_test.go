@@ -80,7 +80,8 @@ func start(t *testing.T, ready, name string, args ...string) {
 func serve(t *testing.T, at *url.URL, settings string, args ...any) {
 	t.Helper()
 	start(t, at.String()+"/readyz", program, "serve", "--config", file(t, settings, args...),
-		"--http.addr", at.Host, "--data.dir", t.TempDir(), "--admin.token-file", file(t, adminToken))
+		"--http.addr", at.Host, "--data.dir", t.TempDir(), "--cluster.alone=true",
+		"--admin.token-file", file(t, adminToken))
 }
 
 // answer has status 0 where nobody answers.

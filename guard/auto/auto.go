@@ -19,8 +19,8 @@
 //     memory. A logout holds while one replica that has it lives. If all replicas stop, users must log in again.
 //   - With RESCIND_STORE_KIND=jetstream or RESCIND_DATA_DIR as well, it is a member with that store.
 //   - With RESCIND_CLUSTER_FOLLOW, it is a follower. [rescind/guard/followguard] is the smaller import for that.
-//   - With none of them, it is alone, in memory, and logs a warning. On a platform that runs replicas, [Open] fails
-//     instead, unless RESCIND_CLUSTER_ALONE=true. It always fails in the processes of a prefork, such as Fiber's.
+//   - Without a database, seeds, NATS or a parent, [Open] fails, unless RESCIND_CLUSTER_ALONE=true says that no second
+//     replica ever runs. It then still fails in the processes of a prefork, such as Fiber's.
 //
 // RESCIND_ADMIN_ADDR serves the admin API, the metrics and the dashboard. A setting that this package cannot honour is
 // an error; docs/reference/configuration.md marks the others. Settings are read once, so a change needs a restart.

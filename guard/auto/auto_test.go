@@ -152,7 +152,7 @@ func testMembersInMemory(t *testing.T, via entrance) {
 				[]string{withKey, join, "RESCIND_GOSSIP_BIND=127.0.0.1:0", "RESCIND_REVOCATIONS_ACK=local"}
 		},
 		"NATS": func(t *testing.T) (first, second []string) {
-			both := []string{withKey, natsURL(t, ""), "KUBERNETES_SERVICE_HOST=127.0.0.1"}
+			both := []string{withKey, natsURL(t, "")}
 			return both, both
 		},
 	} {
@@ -160,7 +160,7 @@ func testMembersInMemory(t *testing.T, via entrance) {
 			t.Parallel()
 			first, second := environs(t)
 			a, b := via.start(t, first...), via.start(t, second...)
-			if s := a.node.Status(); !s.InMemory || s.Name == b.node.Status().Name || a.hasLogged("replica is alone") {
+			if s := a.node.Status(); !s.InMemory || s.Name == b.node.Status().Name {
 				t.Errorf("the first replica is %+v", s)
 			}
 			if gossips := a.node.GossipAddr() != ""; gossips != (name == "gossip") {
@@ -207,8 +207,8 @@ func TestStoresSurviveATotalRestart(t *testing.T) {
 func TestFollower(t *testing.T) {
 	t.Parallel()
 	addr := freeAddr()
-	parent := start(t, withKey, "RESCIND_DATA_DIR="+t.TempDir(), "RESCIND_FOLLOW_LISTEN="+addr)
-	follows := []string{withKey, "RESCIND_CLUSTER_FOLLOW=" + addr, "DYNO=web.1"}
+	parent := start(t, withKey, alone, "RESCIND_DATA_DIR="+t.TempDir(), "RESCIND_FOLLOW_LISTEN="+addr)
+	follows := []string{withKey, "RESCIND_CLUSTER_FOLLOW=" + addr}
 	r := start(t, follows...)
 	ended, good := r.logOut(t)
 	parent.expect(t, ended, rescind.ErrRevoked)
@@ -222,15 +222,17 @@ func TestFollower(t *testing.T) {
 	expectError(t, openWith(t.Context(), longer, follows...), "Lifetime is 48h", "Config.Lifetime where auto.Open")
 }
 
+const alone = "RESCIND_CLUSTER_ALONE=true"
+
 func TestAlone(t *testing.T) { eachImport(t, testAlone) }
 
 func testAlone(t *testing.T, via entrance) {
 	synctest.Test(t, func(t *testing.T) {
-		r := via.start(t, "DYNO=", "RESCIND_GOSSIP_JOIN=", "RESCIND_TOKENS_MAX_LIFETIME=24h")
+		r := via.start(t, alone, "RESCIND_GOSSIP_JOIN=", "RESCIND_TOKENS_MAX_LIFETIME=24h")
 		ended, _ := r.logOut(t)
 		r.expect(t, ended, rescind.ErrRevoked)
-		if !r.hasLogged(`level=WARN msg="this replica is alone`) || !r.node.Status().InMemory {
-			t.Error("the replica is not alone in memory with a warning")
+		if r.hasLogged("alone") || !r.node.Status().InMemory {
+			t.Error("the replica warns, or is not in memory")
 		}
 		if got := token.Remembers(r.node); got != app.Lifetime {
 			t.Errorf("the maximum token lifetime is %v", got)
@@ -238,7 +240,7 @@ func testAlone(t *testing.T, via entrance) {
 
 		existing := mint("bob")
 		time.Sleep(time.Minute)
-		via.start(t).expect(t, existing, rescind.ErrPredated)
+		via.start(t, alone).expect(t, existing, rescind.ErrPredated)
 	})
 }
 
@@ -251,24 +253,17 @@ func testFirstDeployment(t *testing.T, via entrance) {
 	t.Parallel()
 	claims := jwt.MapClaims{"sub": "ada", "iat": time.Now().Unix() - 600, "exp": time.Now().Unix() + 600}
 	existing := must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(app.Secret))
-	via.start(t, "RESCIND_STORE_EMPTY_UNTIL="+time.Now().Add(time.Hour).Format(time.RFC3339)).expect(t, existing, nil)
+	until := "RESCIND_STORE_EMPTY_UNTIL=" + time.Now().Add(time.Hour).Format(time.RFC3339)
+	via.start(t, alone, until).expect(t, existing, nil)
 }
 
-func TestAloneOnAPlatform(t *testing.T) { eachImport(t, testAloneOnAPlatform) }
-
-func testAloneOnAPlatform(t *testing.T, via entrance) {
-	for variable, platform := range map[string]string{
-		"KUBERNETES_SERVICE_HOST": "Kubernetes", "ECS_CONTAINER_METADATA_URI_V4": "ECS", "K_SERVICE": "Cloud Run",
-		"FLY_APP_NAME": "Fly", "DYNO": "Heroku", "NOMAD_ALLOC_ID": "Nomad",
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			onDisk := viaAuto.openWith(t.Context(), app, variable+"=x", withKey, "RESCIND_DATA_DIR="+t.TempDir())
-			for _, err := range []error{onDisk, via.openWith(t.Context(), app, variable+"=x", withKey)} {
-				expectError(t, err, platform, variable, "RESCIND_GOSSIP_JOIN", "RESCIND_CLUSTER_ALONE=true")
-			}
-			via.start(t, variable+"=x", "RESCIND_CLUSTER_ALONE=true").logOut(t)
-		})
-	}
+func TestAloneByAccident(t *testing.T) {
+	eachImport(t, func(t *testing.T, via entrance) {
+		onDisk := viaAuto.openWith(t.Context(), app, withKey, "RESCIND_DATA_DIR="+t.TempDir())
+		for _, err := range []error{onDisk, via.openWith(t.Context(), app), via.openWith(t.Context(), app, withKey)} {
+			expectError(t, err, "guard.Config.DB", "RESCIND_GOSSIP_JOIN", alone)
+		}
+	})
 }
 
 func TestBadSettings(t *testing.T) {
@@ -291,7 +286,7 @@ func testBadSettings(t *testing.T, via entrance) {
 		{"RESCIND_HTTP_ADDR=127.0.0.1:0", "RESCIND_HTTP_ADDR", "RESCIND_ADMIN_ADDR"},
 		{"RESCIND_NATS_EMBEDDED=127.0.0.1:0", "RESCIND_NATS_EMBEDDED", "RESCIND_NATS_URL"},
 		{"RESCIND_LOG_LEVEL=debug", "RESCIND_LOG_LEVEL", "slog.Default"},
-		{"RESCIND_TOKENS_MAX_LIFETIME=1h", "RESCIND_TOKENS_MAX_LIFETIME", "guard.Config.Lifetime"},
+		{alone + " RESCIND_TOKENS_MAX_LIFETIME=1h", "RESCIND_TOKENS_MAX_LIFETIME", "guard.Config.Lifetime"},
 		{"$KEY RESCIND_GOSSIP_JOIN=$BUSY RESCIND_GOSSIP_BIND=$BUSY", "RESCIND_GOSSIP_BIND", inUse.Error()},
 	} {
 		expectError(t, via.openWith(t.Context(), app, strings.Fields(expand.Replace(c.environ))...), c.variable, c.cure)
@@ -323,8 +318,9 @@ func TestBadSettingsOfStoresFollowersAndTheAdminAPI(t *testing.T) {
 		{"RESCIND_CLUSTER_FOLLOW=$BUSY RESCIND_REVOCATIONS_MAX=5", "RESCIND_REVOCATIONS_MAX", "on the members"},
 		{"RESCIND_CLUSTER_FOLLOW=$BUSY RESCIND_CLUSTER_ALONE=true", "RESCIND_CLUSTER_ALONE", "remove it"},
 		{"RESCIND_ADMIN_TOKEN_FILE=$DIR", "RESCIND_ADMIN_TOKEN_FILE", "set RESCIND_ADMIN_ADDR"},
-		{"RESCIND_ADMIN_ADDR=127.0.0.1:0 RESCIND_ADMIN_TOKEN_FILE=$DIR", "RESCIND_ADMIN_TOKEN_FILE", "can be read"},
-		{"RESCIND_ADMIN_ADDR=$BUSY", "RESCIND_ADMIN_ADDR", "its own port"},
+		{alone + " RESCIND_ADMIN_ADDR=127.0.0.1:0 RESCIND_ADMIN_TOKEN_FILE=$DIR",
+			"RESCIND_ADMIN_TOKEN_FILE", "can be read"},
+		{alone + " RESCIND_ADMIN_ADDR=$BUSY", "RESCIND_ADMIN_ADDR", "its own port"},
 	} {
 		expectError(t, openWith(t.Context(), app, strings.Fields(expand.Replace(c.environ))...), c.variable, c.cure)
 	}
@@ -336,6 +332,7 @@ func TestBadSettingsOfStoresFollowersAndTheAdminAPI(t *testing.T) {
 func TestBadConfigStartsNoNode(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	t.Setenv("RESCIND_DATA_DIR", dir)
+	t.Setenv("RESCIND_CLUSTER_ALONE", "true")
 	for field, cfg := range map[string]guard.Config{
 		"Config.Lifetime": {Secret: app.Secret},
 		"Config.Secret":   {Secret: []byte("short"), Lifetime: time.Hour},
@@ -367,7 +364,7 @@ func TestAdminAPI(t *testing.T) {
 	t.Parallel()
 	addr, tokenFile := freeAddr(), filepath.Join(t.TempDir(), "admin.token")
 	fixtures.ReplaceFile(t, tokenFile, adminToken)
-	r := start(t, "RESCIND_ADMIN_ADDR="+addr, "RESCIND_ADMIN_TOKEN_FILE="+tokenFile)
+	r := start(t, alone, "RESCIND_ADMIN_ADDR="+addr, "RESCIND_ADMIN_TOKEN_FILE="+tokenFile)
 	ada, bob := mint("ada"), mint("bob")
 	for _, c := range []struct {
 		method, path, body string

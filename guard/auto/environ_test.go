@@ -13,20 +13,20 @@ func TestGetenvAndLoggerReplaceThoseOfTheProcess(t *testing.T) {
 
 func testGetenvAndLoggerReplaceThoseOfTheProcess(t *testing.T, via entrance) {
 	t.Setenv("RESCIND_STORE_KIND", "no such store")
-	t.Setenv("DYNO", "web.1")
+	t.Setenv("RESCIND_CLUSTER_ALONE", "true")
 	synctest.Test(t, func(t *testing.T) {
 		cfg, log, settings := app, new(running), map[string]string{}
 		cfg.Getenv = func(name string) string { return settings[name] }
 		cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
 		if _, err := via(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "RESCIND_CLUSTER_ALONE") {
-			t.Fatalf("Getenv has hidden the platform: %v", err)
+			t.Fatalf("a variable of the process counts: %v", err)
 		}
 		settings["RESCIND_CLUSTER_ALONE"] = "true"
 		g := must(via(t.Context(), cfg))
 		defer g.Close()
 		must(g.Check(t.Context(), mint("")))
-		if !log.hasLogged("alone") || !log.hasLogged("UserClaim") {
-			t.Error("Logger lacks the warning of the node or of the verifier")
+		if !log.hasLogged("msg=ready") || !log.hasLogged("UserClaim") {
+			t.Error("Logger lacks the messages of the node or of the verifier")
 		}
 	})
 }

@@ -16,10 +16,10 @@ func TestDefaultListFitsTheMemoryLimit(t *testing.T) {
 
 func testDefaultListFitsTheMemoryLimit(t *testing.T, via entrance) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
-	if got := via.start(t).node.Status().Max; got != 349_525 {
+	if got := via.start(t, alone).node.Status().Max; got != 349_525 {
 		t.Errorf("with 256 MiB, the limit is %d", got)
 	}
-	if got := via.start(t, "RESCIND_REVOCATIONS_MAX=2000000").node.Status().Max; got != 2_000_000 {
+	if got := via.start(t, alone, "RESCIND_REVOCATIONS_MAX=2000000").node.Status().Max; got != 2_000_000 {
 		t.Errorf("a given limit has become %d", got)
 	}
 }

@@ -8,20 +8,17 @@ import (
 	"rescind/token"
 )
 
-func TestTheWarningsCureKeepsADeveloperLoggedIn(t *testing.T) {
-	cure := "RESCIND_DATA_DIR=" + t.TempDir() + "/.rescind"
+func TestADataDirectoryKeepsADeveloperLoggedIn(t *testing.T) {
+	onDisk := "RESCIND_DATA_DIR=" + t.TempDir() + "/.rescind"
 	synctest.Test(t, func(t *testing.T) {
-		if !start(t).hasLogged("RESCIND_DATA_DIR") {
-			t.Error("the warning of a replica in memory does not name the cure")
-		}
-		r := start(t, cure)
+		r := start(t, alone, onDisk)
 		access, refresh, link := issueFor("ada", "access"), issueFor("ada", "refresh"), issueFor("ada", "link")
 		must(r.Rotate(t.Context(), refresh.Raw))
 		must(0, r.UseOnce(t.Context(), link))
 		r.stop(t)
 
 		time.Sleep(time.Minute)
-		r = start(t, cure)
+		r = start(t, alone, onDisk)
 		r.expect(t, access.Raw, nil)
 		expectError(t, r.UseOnce(t.Context(), link), "used before")
 		_, err := r.Rotate(t.Context(), refresh.Raw)
@@ -34,12 +31,12 @@ func TestTheWarningsCureKeepsADeveloperLoggedIn(t *testing.T) {
 func TestANewDataDirectoryAcceptsLoggedOutTokens(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		r := start(t, "RESCIND_DATA_DIR="+first)
+		r := start(t, alone, "RESCIND_DATA_DIR="+first)
 		ended, _ := r.logOut(t)
 		r.stop(t)
 
 		time.Sleep(time.Minute)
-		start(t, "RESCIND_DATA_DIR="+second).expect(t, ended, nil)
-		start(t, "RESCIND_DATA_DIR="+first).expect(t, ended, token.ErrRevoked)
+		start(t, alone, "RESCIND_DATA_DIR="+second).expect(t, ended, nil)
+		start(t, alone, "RESCIND_DATA_DIR="+first).expect(t, ended, token.ErrRevoked)
 	})
 }

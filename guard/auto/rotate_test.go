@@ -55,7 +55,7 @@ func TestCountersSurviveATotalRestart(t *testing.T) {
 	const shortWait = "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms"
 	for name, environ := range map[string][]string{
 		"jetstream": {withKey, natsURL(t, t.TempDir()), "RESCIND_STORE_KIND=jetstream", shortWait},
-		"disk":      {"RESCIND_DATA_DIR=" + t.TempDir()},
+		"disk":      {alone, "RESCIND_DATA_DIR=" + t.TempDir()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -90,7 +90,8 @@ func TestSkippedRotationsAreACriticalFinding(t *testing.T) {
 	t.Parallel()
 	addr, tokenFile := freeAddr(), filepath.Join(t.TempDir(), "admin.token")
 	fixtures.ReplaceFile(t, tokenFile, adminToken)
-	r := start(t, "RESCIND_REVOCATIONS_MAX=40", "RESCIND_ADMIN_ADDR="+addr, "RESCIND_ADMIN_TOKEN_FILE="+tokenFile)
+	r := start(t, alone, "RESCIND_REVOCATIONS_MAX=40",
+		"RESCIND_ADMIN_ADDR="+addr, "RESCIND_ADMIN_TOKEN_FILE="+tokenFile)
 	isFound := func() bool {
 		_, status := ask("GET", "http://"+addr+"/v1/cluster", "")
 		return strings.Contains(status, `"name":"rotations-skipped","severity":"critical"`)

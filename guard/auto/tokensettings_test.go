@@ -85,8 +85,8 @@ func TestAStoreKeepsTheLongestLifetimeThroughATotalRestart(t *testing.T) {
 	t.Parallel()
 	parent := freeAddr()
 	for name, environ := range map[string][]string{
-		"disk":     {withKey, "RESCIND_DATA_DIR=" + t.TempDir()},
-		"follower": {withKey, "RESCIND_DATA_DIR=" + t.TempDir(), "RESCIND_FOLLOW_LISTEN=" + parent},
+		"disk":     {withKey, alone, "RESCIND_DATA_DIR=" + t.TempDir()},
+		"follower": {withKey, alone, "RESCIND_DATA_DIR=" + t.TempDir(), "RESCIND_FOLLOW_LISTEN=" + parent},
 		"jetstream": {
 			withKey, natsURL(t, t.TempDir()), "RESCIND_STORE_KIND=jetstream", "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms",
 		},

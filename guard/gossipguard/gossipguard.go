@@ -16,8 +16,7 @@
 //     turns gossip off.
 //   - Without a database, the list is in memory. Set RESCIND_CLUSTER_KEY, and RESCIND_GOSSIP_JOIN or RESCIND_NATS_URL.
 //     A logout holds while one replica that has it lives. If all replicas stop, users must log in again.
-//   - With none of those, the replica is alone, and logs a warning. On a platform that runs replicas, [Open] fails
-//     instead, unless RESCIND_CLUSTER_ALONE=true.
+//   - With none of those, [Open] fails, unless RESCIND_CLUSTER_ALONE=true says that no second replica ever runs.
 //
 // RESCIND_FOLLOW_LISTEN serves the services that use [rescind/guard/followguard], and [rescind/guard/guardmetrics]
 // exports the metrics. docs/reference/configuration.md lists all variables. They are read once.

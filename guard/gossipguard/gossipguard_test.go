@@ -70,7 +70,7 @@ func TestStrictOneTimeTokensInMemoryNeedAuto(t *testing.T) {
 }
 
 func TestMetricsHaveTheNamesThatTheAlertsUse(t *testing.T) {
-	g, err := gossipguard.Open(t.Context(), configWith(nil))
+	g, err := gossipguard.Open(t.Context(), configWith(map[string]string{"RESCIND_CLUSTER_ALONE": "true"}))
 	check(t, err)
 	defer g.Close()
 

@@ -95,6 +95,7 @@ func (n *issuingProcess) start(ctx context.Context, f *fixture.Fixture, sessions
 		Name: n.name,
 		Command: func(addr string) *exec.Cmd {
 			return exec.Command(n.program, "serve", "--http.addr", addr, "--data.dir", filepath.Join(dir, "data"),
+				"--cluster.alone=true",
 				"--cluster.key-file", filepath.Join(dir, "cluster.key"), "--admin.token-file", filepath.Join(dir, "admin.token"),
 				"--issuer.url", "https://auth.example", "--issuer.keys-file", filepath.Join(dir, "issuer.jwks"),
 				"--issuer.audience", fixture.Audience, "--shutdown.delay", "0s", "--log.level", "warn")

@@ -135,6 +135,7 @@ func (n *Node) Start() {
 		cmd.Env = append(cmd.Env, n.gossipEnv()...)
 	}
 	cmd.Env = slices.Concat(cmd.Env, s.Env, n.Env)
+	cmd.Env = append(cmd.Env, n.impliedEnv(program, cmd.Env)...)
 	_ = os.Remove(n.socket) // A killed process leaves its socket behind.
 	n.latest.Store(&run{Process: s.StartProcess(n.String(), cmd), program: program})
 

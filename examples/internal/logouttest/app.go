@@ -46,7 +46,7 @@ type app struct {
 // start runs the example as its function main does. This is a first deployment, so it accepts tokens from a clock that
 // is a minute behind.
 func (e Example) start(t *testing.T) *app {
-	t.Setenv("RESCIND_CLUSTER_ALONE", "true") // The test may run on a platform such as Kubernetes.
+	t.Setenv("RESCIND_CLUSTER_ALONE", "true")
 	t.Setenv(emptyUntil, time.Now().Add(time.Hour).Format(time.RFC3339))
 	return e.startWith(t, gossipguard.Open)
 }

@@ -8,11 +8,13 @@ import (
 	"rescind/guard"
 	"rescind/guard/internal/opening"
 	"rescind/internal/wiring/config"
+	"rescind/internal/wiring/settingtext"
 )
 
 // Loader returns the source of the settings of a guard with this configuration.
 func Loader(cfg guard.Config) config.Loader {
-	return config.Loader{Environ: opening.Environ(cfg.Getenv, config.Variables()), Auto: true, HasDB: cfg.DB != nil}
+	environ := opening.Environ(cfg.Getenv, settingtext.Variables())
+	return config.Loader{Environ: environ, Auto: true, HasDB: cfg.DB != nil, StartsNode: true}
 }
 
 // Load returns the settings of the application's node, and logs what is doubtful about them.

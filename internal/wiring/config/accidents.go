@@ -86,12 +86,12 @@ func (c *Config) StoresOnDisk() bool {
 }
 
 // Warnings returns one sentence for each value or secret that is used as given although it looks like an accident,
-// for each lenient default that applies unnoticed, and for a replica that is alone. Warnings reads the files again, and
-// leaves their errors to the methods that return their content.
+// and for each lenient default that applies unnoticed. Warnings reads the files again, and leaves their errors to the
+// methods that return their content.
 func (c *Config) Warnings() []string {
 	again := *c
 	again.read = readAgain
-	return slices.Concat(again.warnings(), c.emptyWarnings, c.followerWritesWarnings(), c.aloneWarnings())
+	return slices.Concat(again.warnings(), c.emptyWarnings, c.followerWritesWarnings())
 }
 
 func (r *reading) emptyWarnings() (warnings []string) {

@@ -29,6 +29,9 @@ func (r *reading) derive(c *Config) {
 	if c.NATS.Embedded == "true" {
 		r.deriveEmbedded(c)
 	}
+	if c.Cluster.Alone && c.SeeksPeers() {
+		r.refuse("cluster.alone", "remove it when gossip.join, nats.url or cluster.follow is set: the node then has peers")
+	}
 	r.conflicts(c)
 	r.memoryStore(c)
 	r.databaseStore(c)

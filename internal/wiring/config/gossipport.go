@@ -12,7 +12,7 @@ import (
 // portToBind returns the gossip port of a node without gossip.bind. Replicas share their settings, so a replica must
 // listen on the port that its seeds name. isOwn reports whether an address belongs to this host.
 func (c *Config) portToBind(isOwn func(netip.Addr) bool) string {
-	if !c.isReplica() {
+	if !c.auto && !c.InMemory() { // Servers with a store need not share their settings.
 		return gossipPort
 	}
 	var own, others []string // the ports of the seeds

@@ -30,6 +30,10 @@ type Loader struct {
 
 	// HasDB says that the program has set guard.Config.DB. The default store is then sql, and any other is a problem.
 	HasDB bool
+
+	// StartsNode says that the settings are for a node that is to run. They must then name its store, and its peers or
+	// cluster.alone.
+	StartsNode bool
 }
 
 // Load reads, merges and checks all settings. The error is flag.ErrHelp after
@@ -75,7 +79,9 @@ func (l Loader) Load() (*Config, error) {
 	r.checkDataDir(c)
 	r.checkStateDirectory(c, state)
 	r.deriveMemory(c, l)
-	r.checkAlone(c, l.Environ)
+	if l.StartsNode {
+		r.checkStart(c, l.Environ)
+	}
 	if len(r.problems) > 0 {
 		return nil, &Error{Problems: r.problems}
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
-	"os"
 	"strings"
 	"testing"
 )
@@ -32,58 +31,6 @@ func TestReplicaListensOnThePortOfItsSeeds(t *testing.T) {
 			t.Errorf("with the seeds %s, the port is %s, want %s", seeds, got, want)
 		}
 	}
-}
-
-func TestLoneReplica(t *testing.T) {
-	for name, l := range map[string]Loader{"auto": {Auto: true}, "serve": {Args: []string{"--store.kind=memory"}}} {
-		for _, variable := range []string{
-			"KUBERNETES_SERVICE_HOST", "RAILWAY_REPLICA_ID", "RENDER", "AWS_LAMBDA_FUNCTION_NAME", "CONTAINER_APP_NAME",
-			"GAE_SERVICE",
-		} {
-			l.Environ = []string{withKey, variable + "=x"}
-			if _, err := l.Load(); !strings.Contains(fmt.Sprint(err), variable+" is set") {
-				t.Errorf("%s with %s: got %v", name, variable, err)
-			}
-			for _, cure := range []string{"RESCIND_CLUSTER_ALONE=true", "RESCIND_GOSSIP_JOIN=dns+a", "RESCIND_NATS_URL=a"} {
-				l.Environ = []string{withKey, variable + "=x", cure}
-				if c, err := l.Load(); err != nil || c.SeeksPeers() && len(c.Warnings()) > 0 {
-					t.Errorf("%s with %s and %s warns or fails: %v", name, variable, cure, err)
-				}
-			}
-		}
-		l.Environ = []string{withKey}
-		if c, err := l.Load(); err != nil || !strings.Contains(fmt.Sprint(c.Warnings()), "this replica is alone") {
-			t.Errorf("%s without a platform does not warn: %v", name, err)
-		}
-	}
-	if c := mustLoad(t, nil, []string{"RENDER=true"}, ""); len(c.Warnings()) > 0 {
-		t.Errorf("a server with a disk warns: %q", c.Warnings())
-	}
-}
-
-func TestPreforkedProcessIsNeverAlone(t *testing.T) {
-	check := func(mark string) {
-		for _, noCure := range []string{"", "RESCIND_CLUSTER_ALONE=true", "RESCIND_DATA_DIR=" + t.TempDir(), "DYNO=web.1"} {
-			_, err := Loader{Auto: true, Environ: []string{withKey, mark, noCure}}.Load()
-			if got := fmt.Sprint(err); !strings.Contains(got, "turn prefork off") || strings.Contains(got, "ALONE=true") {
-				t.Errorf("%q with %q: got %v", mark, noCure, err)
-			}
-		}
-		for name, l := range map[string]Loader{
-			"a database": {Auto: true, HasDB: true, Environ: []string{withKey, mark}},
-			"NATS":       {Auto: true, Environ: []string{withKey, mark, "RESCIND_NATS_URL=a"}},
-			"a parent":   {Auto: true, Environ: []string{withKey, mark, "RESCIND_CLUSTER_FOLLOW=a:7947"}},
-		} {
-			if _, err := l.Load(); err != nil {
-				t.Errorf("%q with %s: %v", mark, name, err)
-			}
-		}
-	}
-	check("FIBER_PREFORK_CHILD=1")
-	check("FASTHTTP_PREFORK_CHILD=1")
-	defer func(args []string) { os.Args = args }(os.Args)
-	os.Args = []string{"api", "-prefork-child"}
-	check("")
 }
 
 func TestADatabaseBesideALastingStoreAdvisesABackup(t *testing.T) {

@@ -52,8 +52,8 @@ func clusterRows(c *Config) []setting {
 				"no seed answers; ignored once the node has met a member; with cluster.members, it lets a majority of the "+
 				"members bootstrap the cluster, on the first start only", perNode),
 		row("cluster.alone", false, onOff(&c.Cluster.Alone),
-			"set to true to declare that this node has no peers on purpose; without it, auto.Open and a node in memory "+
-				"refuse to run alone on a platform that runs replicas", perNode),
+			"set to true if no second node ever runs; a node without a database, seeds, NATS or a parent does not start "+
+				"otherwise", perNode),
 		row("cluster.max-members", rules.DefaultMaxMembers, number(&c.Cluster.MaxMembers, 2, rules.MaxOpenMembers),
 			"maximum number of members if cluster.members is unset and there is no database; further nodes are refused; "+
 				"run nodes that only check tokens as followers (cluster.follow), which cost far less",

@@ -13,14 +13,14 @@ import (
 
 // Data holds the settings of the section data.
 type Data struct {
-	Dir string // empty only with the memory store or a database
+	Dir string
 }
 
 func dataRows(c *Config) []setting {
 	return []setting{
-		row("data.dir", "./rescind-data", text(&c.Data.Dir, anyText),
-			"data directory in which this node stores revocations; each node needs its own; must be unset with store.kind "+
-				"memory", perNode),
+		row("data.dir", "", text(&c.Data.Dir, anyText),
+			"data directory in which this node stores revocations and undelivered events; each node needs its own; "+
+				"required with store.kind disk, and must be unset with memory", perNode),
 	}
 }
 
@@ -98,9 +98,6 @@ func (c *Config) InMemory() bool { return c.Store.Kind == "memory" && len(c.Foll
 // memoryStore applies the defaults of the memory store, and refuses what that store cannot be combined with.
 func (r *reading) memoryStore(c *Config) {
 	if !c.InMemory() {
-		if c.Data.Dir == "" && !c.InDatabase() && r.values[dataDirKey].text == "" {
-			r.refuse(dataDirKey, "use a value that is not empty")
-		}
 		return
 	}
 	c.Data.Dir = ""

@@ -22,10 +22,10 @@ func stateDirectory(environ []string) string {
 	return ""
 }
 
-// defaultToStateDirectory makes state the default of data.dir, unless the usual default directory is in use. A unit
+// defaultToStateDirectory makes state the default of data.dir, unless the node has data in releasedDataDir. A unit
 // cannot set a default with a variable, because variables override the settings file.
 func (r *reading) defaultToStateDirectory(state string) {
-	if v := r.values[dataDirKey]; state != "" && !userfile.Exists(v.text) {
+	if v := r.values[dataDirKey]; state != "" && !userfile.Exists(releasedDataDir) {
 		v.text = state
 		r.values[dataDirKey] = v
 	}

@@ -49,7 +49,7 @@ func TestDataDirUnderSystemd(t *testing.T) {
 	expect(other, environ, moved)
 	expect("", environ, "store: {kind: memory}")
 	expect(state, []string{"STATE_DIRECTORY=/var/lib/app:" + state}, "")
-	expect("./rescind-data", []string{"STATE_DIRECTORY=/var/lib/app"}, "")
+	expect("", []string{"STATE_DIRECTORY=/var/lib/app"}, "")
 
 	use(state)
 	expect(state, environ, "data: {dir: "+state+"}")
@@ -60,5 +60,8 @@ func TestDataDirUnderSystemd(t *testing.T) {
 	expect(other, environ, moved)
 
 	use("rescind-data")
-	expect("./rescind-data", environ, "")
+	_, err := Loader{Environ: environ, StartsNode: true}.Load()
+	if err == nil || !strings.Contains(err.Error(), filepath.Join(root, "rescind-data")) {
+		t.Errorf("a unit whose working directory holds the revocations: %v", err)
+	}
 }

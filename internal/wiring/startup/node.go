@@ -80,6 +80,9 @@ func Validate(cfg *config.Config, opts Options) error {
 	if c.SQL != nil && c.Key == nil {
 		c.Key = make([]byte, 32) // This stands for the stored key.
 	}
+	if c.DataDir == "" && c.SQL == nil && c.Memory == nil {
+		c.DataDir = "." // Only a node that starts needs its directory; see config.Loader.StartsNode.
+	}
 	return drivers.All.Validate(c)
 }
 

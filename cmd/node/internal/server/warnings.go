@@ -77,13 +77,6 @@ func Warnings(cfg *config.Config) []string {
 		found = append(found, "tokens.issuers is empty: every token is refused; for a program that calls auto.Open, "+
 			"add --embedded")
 	}
-	hasTransport := cfg.Gossip.Bind != "" || cfg.NATS.URL != "" || cfg.NATS.Embedded != ""
-	if !hasTransport && len(cfg.Follow.Parents) == 0 && !cfg.Cluster.Alone && !cfg.InMemory() && !cfg.InDatabase() {
-		found = append(
-			found,
-			"neither gossip.join nor nats.url is set: the node is alone, and its revocations reach no other node",
-		)
-	}
 	if a := cfg.Admin; cmp.Or(a.TokenFile, a.TokensFile, a.ClientCAFile, a.Scope) == "" {
 		found = append(found,
 			"admin.token-file is not set, and there is no other admin credential: nobody can revoke by name or see the "+
