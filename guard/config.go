@@ -18,7 +18,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/internal/network/netpolicy"
+	"rescind/internal/crosssite"
 	"rescind/internal/recordfmt"
 	"rescind/internal/secret"
 	"rescind/token"
@@ -88,8 +88,9 @@ type Config struct {
 	// token.FromCookie has read. Empty means the header "Authorization: Bearer".
 	TokenFrom []token.Extractor
 
-	// TrustedOrigins lists the front ends on other sites that may log out by cookie, such as https://app.example. Any
-	// other site gets 403. The application still sets its own CORS headers.
+	// TrustedOrigins lists the front ends on other sites that may use the cookies, such as https://app.example or
+	// https://*.example.com. Any other site gets 403 for a logout, an unsafe method or a WebSocket. A WebSocket, or a
+	// request over plain HTTP, needs an entry even from a sibling host. The application still sets its own CORS headers.
 	TrustedOrigins []string
 
 	// DB is the application's PostgreSQL, MySQL or MariaDB database. Packages gossipguard, auto and sqlguard keep the
@@ -137,11 +138,8 @@ func (c Config) validate() error {
 		return errors.New("an entry of Config.ParserOptions is nil; remove it")
 	}
 
-	for i, origin := range c.TrustedOrigins {
-		if !netpolicy.IsExactOrigin(origin) {
-			return fmt.Errorf("entry %d of Config.TrustedOrigins is not an origin as browsers send it; write it like "+
-				"https://app.example, in lower case and without a path, wildcard or default port", i)
-		}
+	if err := crosssite.CheckEntries("Config.TrustedOrigins", c.TrustedOrigins); err != nil {
+		return err
 	}
 	for i, extract := range c.TokenFrom {
 		if extract == nil {

@@ -212,6 +212,9 @@ func (g *Guard) Close() error {
 
 // Protect passes a request to next only if the request has a valid access token that has not been logged out. The
 // handler gets the token from token.FromContext. Other requests get 401, or 503 while the node cannot decide.
+//
+// A cookie from another site authenticates no unsafe method and no WebSocket, and gets 403; see Config.TrustedOrigins.
+// The context of a GET ends at its logout, and when the node refuses checks. token.Middleware has the details of both.
 func (g *Guard) Protect(next http.Handler) http.Handler {
 	return g.Middleware()(next)
 }

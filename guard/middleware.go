@@ -18,7 +18,9 @@ func (g *Guard) Middleware(options ...token.Option) func(http.Handler) http.Hand
 		found, _ := g.places.Read(r)
 		return g.explain(found.Token, err)
 	})
-	defaults := []token.Option{token.Realm(realm), token.TokenFrom(g.places...), explain}
+	defaults := []token.Option{
+		token.Realm(realm), token.TokenFrom(g.places...), token.TrustedOrigins(g.origins...), explain,
+	}
 	return token.Middleware(g.verifier, append(defaults, options...)...)
 }
 

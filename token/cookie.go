@@ -23,8 +23,8 @@ var (
 // It refuses cookies that hold different tokens, because a backend might use any of them. A logout through
 // [Places.ReadLogout] ends them all.
 //
-// A browser sends cookies with requests that other sites make: set SameSite, or check Origin
-// ([http.CrossOriginProtection]).
+// A browser sends cookies with requests that other sites make. [Middleware] and the logouts ignore those cookies, but
+// the Extractor itself and [Places.Read] do not.
 func FromCookie(name string) Extractor {
 	name = strings.Clone(name)
 	return func(r *http.Request) (string, error) {

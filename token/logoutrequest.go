@@ -1,17 +1,16 @@
 package token
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
+	"rescind/internal/crosssite"
 	"rescind/internal/problem"
 	"rescind/internal/secret"
 )
@@ -55,19 +54,14 @@ func (p Places) ReadLogout(w http.ResponseWriter, r *http.Request) (LogoutReques
 	return p.ReadLogoutFrom(w, r, nil)
 }
 
-// ReadLogoutFrom is like ReadLogout, but reads all places if the request's Origin is one of trusted.
+// ReadLogoutFrom is like ReadLogout, but reads all places if trusted covers the request's Origin.
 func (p Places) ReadLogoutFrom(w http.ResponseWriter, r *http.Request, trusted []string) (LogoutRequest, error) {
 	l := LogoutRequest{request: secret.Hide(r)}
 	r = r.WithContext(context.WithValue(r.Context(), cookiesKey{}, &l.cookies))
-	origin := r.Header.Get("Origin")
-	allowed := origin != "" && w.Header().Get("Access-Control-Allow-Origin") == origin
-	foreign := isCrossSite(r, allowed) && (origin == "" || !slices.Contains(trusted, origin))
-	switch {
-	case foreign && (allowed || isFromScriptWithoutCookies(r)):
-		r.Header = r.Header.Clone()
-		r.Header.Del("Cookie")
-	case foreign:
-		r.Header = http.Header{"Authorization": r.Header["Authorization"]}
+	policy := crosssite.PolicyOf(r, w.Header(), trusted)
+	foreign := policy.IsForeign(r) && !isProxiedDelete(r)
+	if foreign {
+		r.Header = policy.OwnHeaders(r)
 	}
 	found, _, err := p.read(r)
 	l.Tokens = found.All()
@@ -121,41 +115,10 @@ func (l LogoutRequest) withoutTokens() *http.Request {
 	return r
 }
 
-// isCrossSite reports whether a page of another site has caused r. allowed says that CORS admits the page's origin.
-// Browsers omit Sec-Fetch-Site over plain HTTP, and the origin is then compared with the host.
-func isCrossSite(r *http.Request, allowed bool) bool {
-	if sites := r.Header["Sec-Fetch-Site"]; len(sites) > 0 {
-		return slices.Contains(sites, "cross-site")
-	}
-	origin := r.Header.Get("Origin")
-	if origin == "" || allowed {
-		return false
-	}
-	// A proxy may have replaced the host. A browser sends DELETE to another origin only if a preflight allows it.
-	if r.Method == http.MethodDelete && r.Header["X-Forwarded-For"] != nil {
-		return false
-	}
-	page, err := url.Parse(origin)
-	return err != nil || !strings.EqualFold(page.Hostname(), publicHost(r))
-}
-
-// isFromScriptWithoutCookies reports whether r has no cookie, and may come from a script. A form or a link cannot set a
-// header, so a token in such a request's headers must come from a proxy. In a script's request, only the Cookie header
-// shows that a proxy may have added the token. So a proxy that copies a cookie into a header must forward the Cookie
-// header too.
-func isFromScriptWithoutCookies(r *http.Request) bool {
-	mode := r.Header.Get("Sec-Fetch-Mode")
-	maySetHeaders := mode == "cors"
-	if mode == "" { // Over plain HTTP, browsers omit that header, and mark a form or a link with another.
-		maySetHeaders = r.Header.Get("Upgrade-Insecure-Requests") == ""
-	}
-	return maySetHeaders && len(r.Header["Cookie"]) == 0
-}
-
-// publicHost returns the host that the client has addressed, without the port.
-func publicHost(r *http.Request) string {
-	host, _, _ := strings.Cut(cmp.Or(r.Header.Get("X-Forwarded-Host"), r.Host), ",")
-	return (&url.URL{Host: host}).Hostname()
+// isProxiedDelete reports whether only its Origin makes r look foreign, and a proxy may have replaced its host. A
+// browser sends DELETE to another origin only if a preflight allows it.
+func isProxiedDelete(r *http.Request) bool {
+	return r.Method == http.MethodDelete && r.Header["X-Forwarded-For"] != nil && len(r.Header["Sec-Fetch-Site"]) == 0
 }
 
 // cookiesKey is the context key under which FromCookie reports the cookies that it reads. An Extractor is a plain
@@ -206,7 +169,7 @@ func clearCookies(h http.Header, r *http.Request, read []string, everyPath bool)
 	if everyPath || len(names) < len(read) {
 		paths = cookiePaths(r.URL.EscapedPath())
 	}
-	domains, size := cookieDomains(publicHost(r)), 0
+	domains, size := cookieDomains(crosssite.Host(r)), 0
 	for _, path := range paths {
 		for _, domain := range domains {
 			for _, partitioned := range []bool{false, true} {

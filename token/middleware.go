@@ -113,6 +113,7 @@ type middleware struct {
 	verifier *Verifier
 	realm    string
 	places   Places
+	origins  []string // see TrustedOrigins
 	fresh    Freshness
 	require  Requirement
 	options  verifyOptions
@@ -127,6 +128,10 @@ type middleware struct {
 // [FromContext]. Other requests are answered by [WriteError]: 401 if the token is missing or invalid, 403 if it
 // lacks a required scope, and 503 while this node cannot decide. A 400 or 401 deletes each cookie whose token can
 // never pass again.
+//
+// A cookie from another site authenticates no WebSocket, and no method other than GET, HEAD and OPTIONS. Such a request
+// gets 403, or passes an [Optional] route as anonymous, and keeps its cookies. A WebSocket, or a request over plain
+// HTTP, may count as another site's as soon as its Origin names another host. [TrustedOrigins] lists the exceptions.
 //
 // A request can ask for a fresher check with [VersionHeader] and [MaxStalenessHeader]. A version delays the request
 // for as long as the Checker's WaitFor blocks.
@@ -159,9 +164,11 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		next.ServeHTTP(w, r)
 		return
 	}
-	verified, err := m.verifier.Observe(r.Context(), func() (*Verified, error) { return m.admit(r) })
+	usable := m.usableHeaders(w, r)
+	verified, err := m.verifier.Observe(r.Context(), func() (*Verified, error) { return m.admit(r, usable) })
 	if err != nil {
-		if Status(err) == http.StatusUnauthorized || errors.Is(err, ErrRequest) {
+		mayHaveDeadCookie := Status(err) == http.StatusUnauthorized || errors.Is(err, ErrRequest)
+		if mayHaveDeadCookie && usable == nil { // Another site must not be able to delete a cookie.
 			m.verifier.clearDeadCookies(w.Header(), r, m.places, m.optional)
 		}
 		if m.mapError != nil {
@@ -181,17 +188,19 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 	next.ServeHTTP(w, r.WithContext(NewContext(r.Context(), verified)))
 }
 
-// admit verifies the token of r and checks the route's requirements.
-func (m *middleware) admit(r *http.Request) (*Verified, error) {
-	found, err := m.places.Read(r)
+// admit verifies the token of r and checks the route's requirements. usable is as for Places.ReadUsable.
+func (m *middleware) admit(r *http.Request, usable http.Header) (*Verified, error) {
+	fresh := m.fresh.Tighten(r.Header[VersionHeader], r.Header[MaxStalenessHeader])
+	found, err := m.places.ReadUsable(r, usable)
 	if m.optional && errors.Is(err, ErrNoToken) {
-		m.verifier.warnOfUnreadToken(r, &m.verifier.middlewareHasWarned)
-		return nil, nil
+		if len(found.Others) == 0 {
+			m.verifier.warnOfUnreadToken(r, &m.verifier.middlewareHasWarned)
+		}
+		return nil, m.verifier.VerifyOthers(r.Context(), found.Others, fresh)
 	}
 	if err != nil {
 		return nil, err
 	}
-	fresh := m.fresh.Tighten(r.Header[VersionHeader], r.Header[MaxStalenessHeader])
 	verified, err := m.verifier.verifyHeld(r.Context(), found.Token, fresh, holderOf(r), m.options)
 	if err == nil {
 		err = m.verifier.VerifyOthers(r.Context(), found.Others, fresh)

@@ -108,7 +108,7 @@ global_rules:
                 ["X-Forwarded-Host"] = sent["host"],
               }
               for _, name in ipairs({
-                "authorization", "dpop", "cookie", "sec-fetch-site", "sec-fetch-mode",
+                "authorization", "dpop", "cookie", "origin", "sec-fetch-site", "sec-fetch-mode", "sec-websocket-version",
                 "rescind-version", "rescind-max-staleness",
                 "x-forwarded-access-token", "cf-access-jwt-assertion", -- list all of checks.token-headers
               }) do

@@ -83,7 +83,7 @@ static_resources:
                           allowed_upstream_headers: {patterns: [{prefix: x-auth-, ignore_case: true}]}
                       # Of the client's headers, only these reach Rescind, so a client cannot forge X-Forwarded-Uri
                       # or the other X-Forwarded headers. The list must have all of checks.token-headers.
-                      allowed_headers: {patterns: [{exact: authorization, ignore_case: true}, {exact: cookie, ignore_case: true}, {exact: sec-fetch-site, ignore_case: true}, {exact: sec-fetch-mode, ignore_case: true}, {exact: rescind-version, ignore_case: true}, {exact: rescind-max-staleness, ignore_case: true}, {exact: x-forwarded-access-token, ignore_case: true}, {exact: cf-access-jwt-assertion, ignore_case: true}]}
+                      allowed_headers: {patterns: [{exact: authorization, ignore_case: true}, {exact: cookie, ignore_case: true}, {exact: origin, ignore_case: true}, {exact: sec-websocket-version, ignore_case: true}, {exact: sec-fetch-site, ignore_case: true}, {exact: sec-fetch-mode, ignore_case: true}, {exact: rescind-version, ignore_case: true}, {exact: rescind-max-staleness, ignore_case: true}, {exact: x-forwarded-access-token, ignore_case: true}, {exact: cf-access-jwt-assertion, ignore_case: true}]}
                       failure_mode_allow: false
                       status_on_error: {code: ServiceUnavailable}
                   - name: envoy.filters.http.router

@@ -5,7 +5,8 @@
 -- Only these go to Rescind: the token, what a request may ask of a check, and what
 -- browsers say of a page. The last line must list every header in checks.token-headers.
 local asked = {
-    "authorization", "rescind-version", "rescind-max-staleness", "dpop", "cookie", "origin", "sec-fetch-site", "sec-fetch-mode",
+    "authorization", "rescind-version", "rescind-max-staleness", "dpop", "cookie",
+    "origin", "sec-fetch-site", "sec-fetch-mode", "sec-websocket-version",
     "x-forwarded-access-token", "cf-access-jwt-assertion",
 }
 

@@ -62,7 +62,7 @@ func browsers(t *testing.T, url string) {
 	if got := ask(t, "GET", url, "", "", "Cookie", "token="+raw).StatusCode; got != 200 {
 		t.Errorf("a token in a cookie is answered by %d", got)
 	}
-	if got := ask(t, "GET", url, "", "", "Cookie", "token="+raw, "Sec-Fetch-Site", "cross-site").StatusCode; got != 401 {
+	if got := ask(t, "GET", url, "", "", "Cookie", "token="+raw, "Sec-Fetch-Site", "cross-site").StatusCode; got != 403 {
 		t.Errorf("a cookie that another site had sent is answered by %d", got)
 	}
 	if got := ask(t, "GET", url+"/x?token="+raw, "", "").StatusCode; got != 200 {

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 
+	"rescind/internal/crosssite"
 	"rescind/internal/sessionstore"
 	"rescind/internal/sessiontoken"
 	"rescind/token"
@@ -14,12 +15,13 @@ import (
 // browser is what a login request shows of the sessions that its browser holds. It has no token, so that an
 // application may log its Options.
 type browser struct {
+	host     string              // The browser has sent the login to this host.
 	path     string              // The browser has sent the login to this path.
 	sessions map[string][]string // This maps the name of each cookie with a refresh token to the sessions' IDs.
 }
 
 func browserOf(r *http.Request) browser {
-	b := browser{sessions: map[string][]string{}}
+	b := browser{host: crosssite.Host(r), sessions: map[string][]string{}}
 	if target, err := url.ParseRequestURI(r.RequestURI); err == nil { // A router may have shortened r.URL.
 		b.path = target.Path
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"rescind/internal/crosssite"
 	"rescind/internal/sessionstore"
 	"rescind/token"
 )
@@ -29,15 +30,16 @@ func (m *Manager) SetCookie(w http.ResponseWriter, tokens Tokens) {
 		return
 	}
 	if tokens.wantsCookie() {
-		http.SetCookie(w, m.cookieOf(tokens.RefreshToken))
+		http.SetCookie(w, m.cookieOf(tokens.host, tokens.RefreshToken))
 	}
 }
 
-func (m *Manager) cookieOf(refreshToken string) *http.Cookie {
-	return m.adjustedCookie(refreshToken, int(m.host.Lifetime.Seconds()))
+// cookieOf returns the cookie for an answer of host, which is "" if the request is unknown.
+func (m *Manager) cookieOf(host, refreshToken string) *http.Cookie {
+	return m.adjustedCookie(host, refreshToken, int(m.host.Lifetime.Seconds()))
 }
 
-func (m *Manager) adjustedCookie(value string, maxAge int) *http.Cookie {
+func (m *Manager) adjustedCookie(host, value string, maxAge int) *http.Cookie {
 	cookie := &http.Cookie{ // #nosec G124 -- SameSite is None only for TrustedOrigins, and other sites get 403
 		Name:     m.config.Cookie,
 		Value:    value,
@@ -45,10 +47,7 @@ func (m *Manager) adjustedCookie(value string, maxAge int) *http.Cookie {
 		MaxAge:   maxAge,
 		HttpOnly: true,
 		Secure:   true,
-		SameSite: http.SameSiteLaxMode,
-	}
-	if len(m.host.TrustedOrigins) > 0 {
-		cookie.SameSite = http.SameSiteNoneMode // A browser sends no other cookie with a request from those sites.
+		SameSite: sameSiteAt(host, m.host.TrustedOrigins),
 	}
 	if m.config.AdjustCookie != nil {
 		m.config.AdjustCookie(cookie)
@@ -68,15 +67,16 @@ func (m *Manager) clearCookie(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	cookie := m.adjustedCookie("", -1) // #nosec G124 -- the cookie has no value
-	cookie.MaxAge = -1                 // The application may have set an age.
+	cookie := m.adjustedCookie(crosssite.Host(r), "", -1) // #nosec G124 -- the cookie has no value
+
+	cookie.MaxAge = -1 // The application may have set an age.
 	cookie.Expires = time.Unix(0, 0)
 	http.SetCookie(w, cookie)
 }
 
 // mayUseCookie reports whether there is a cookie, and r comes from a site that may read and set it.
 func (m *Manager) mayUseCookie(w http.ResponseWriter, r *http.Request) bool {
-	return m.config.Cookie != "" && !m.isFromOtherSite(w, r, token.Places{token.FromCookie(m.config.Cookie)})
+	return m.config.Cookie != "" && !m.isFromOtherSite(w, r)
 }
 
 // checkCookie returns an error if a browser would drop the cookie, or if the guard would misread it.
@@ -105,7 +105,7 @@ func (m *Manager) checkCookie() error {
 
 func (m *Manager) checkAdjustment() error {
 	const value = "trial"
-	cookie := m.cookieOf(value)
+	cookie := m.cookieOf("", value)
 	hasPrefix := func(prefix string) bool { return strings.HasPrefix(strings.ToLower(cookie.Name), prefix) }
 	needsSecure := hasPrefix("__host-") || hasPrefix("__secure-") || hasPrefix("__http-")
 

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"rescind"
+	"rescind/internal/crosssite"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
 	"rescind/token"
@@ -79,7 +80,7 @@ func (m *Manager) serveRefresh(w http.ResponseWriter, r *http.Request) {
 	}
 
 	if m.mayUseCookie(w, r) { // Another site must not put its own session into the cookie.
-		http.SetCookie(w, m.cookieOf(tokens.RefreshToken))
+		http.SetCookie(w, m.cookieOf(crosssite.Host(r), tokens.RefreshToken))
 	}
 	if !isInBody { // A script must not learn the token in the cookie.
 		tokens.RefreshToken = ""
@@ -107,20 +108,16 @@ func (m *Manager) refreshTokenOf(w http.ResponseWriter, r *http.Request) (_ stri
 	return raw, false, err
 }
 
-// isFromOtherSite reports whether r comes from an untrusted site and relies on cookies. The result is false if one of
-// places has a token that the sender must have known, such as a token in the Authorization header.
-func (m *Manager) isFromOtherSite(w http.ResponseWriter, r *http.Request, places token.Places) bool {
+// isFromOtherSite reports whether a logout would ignore Config.Cookie in r.
+func (m *Manager) isFromOtherSite(w http.ResponseWriter, r *http.Request) bool {
+	places := token.Places{token.FromCookie(m.config.Cookie)}
 	_, err := places.ReadLogoutFrom(w, r, m.host.TrustedOrigins)
 	return problem.Of(err) == problem.CrossSite
 }
 
-// protectChange is the guard's Protect for a route that ends sessions. The access token may be in a cookie.
+// protectChange is the guard's Protect for a route that ends sessions.
 func (m *Manager) protectChange(change func(r *http.Request, caller rescind.Token) error) http.Handler {
 	return m.guard.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if m.isFromOtherSite(w, r, m.host.Places) {
-			m.writeError(w, errCrossSite)
-			return
-		}
 		if err := change(r, callerOf(r)); err != nil {
 			m.writeError(w, err)
 			return

@@ -111,7 +111,9 @@ func (m *Manager) Login(ctx context.Context, user string, o Options) (Tokens, er
 	if err := m.admit(ctx, row, o); err != nil {
 		return Tokens{}, err
 	}
-	return access.with(first), nil
+	tokens := access.with(first)
+	tokens.host = o.browser.host
+	return tokens, nil
 }
 
 // dateLogin returns the time by which the list judges a new session, or the reason why the list refuses the session.

@@ -61,8 +61,9 @@ type Config struct {
 	MaxPerUser int
 
 	// Cookie names the cookie in which the refresh token travels, out of the reach of scripts. The cookie is HttpOnly,
-	// Secure and SameSite=Lax, with the path "/". If the guard has TrustedOrigins, it is SameSite=None, so that those
-	// sites can use it. Any other site gets 403. Empty means that the refresh token travels in JSON.
+	// Secure and SameSite=Lax, with the path "/". It is SameSite=None if the guard's TrustedOrigins name another site
+	// than that of the login's request, which From passes on. Without that request, every entry but a wildcard counts as
+	// another site. A site that is not listed gets 403. Empty means that the refresh token travels in JSON.
 	//
 	// Phones can share this Config; see Options.NoCookie.
 	Cookie string
@@ -151,7 +152,7 @@ func (m *Manager) start(ctx context.Context, c Config) (err error) {
 
 	hooks.Of(m.guard.Verifier()).Sessions.Finder.Store(new(sessiontoken.Finder(finder{Manager: m})))
 	if c.Cookie != "" {
-		m.cookiePath = m.cookieOf("").Path
+		m.cookiePath = m.cookieOf("", "").Path
 		m.host.AddCookie(c.Cookie, m.clearCookie)
 	}
 	return nil

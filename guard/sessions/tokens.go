@@ -15,6 +15,8 @@ type Tokens struct {
 	RefreshToken string `json:"refresh_token,omitempty"`
 	ExpiresIn    int    `json:"expires_in"` // The access token is valid for this many seconds.
 	SessionID    string `json:"session_id"`
+
+	host string // The browser has sent the login to this host. It is empty unless the login's Options came from From.
 }
 
 // wantsCookie reports whether t has a refresh token whose login did not have Options.NoCookie.

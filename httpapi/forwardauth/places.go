@@ -1,42 +1,32 @@
 package forwardauth
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 
+	"rescind/internal/crosssite"
 	"rescind/internal/hooks"
 	"rescind/token"
 )
 
-// places holds the token extractors that [Settings] configure, for either forwarded or direct requests.
-type places struct {
-	all           token.Places
-	withoutCookie token.Places // nil unless a cookie is named
-}
-
 // newPlaces returns the places that s names. fromQuery makes the place for a query parameter.
-func newPlaces(s Settings, fromQuery func(name string) token.Extractor) places {
-	headers := token.Places{token.FromAuthorization(s.TokenSchemes...)}
+func newPlaces(s Settings, fromQuery func(name string) token.Extractor) token.Places {
+	places := token.Places{token.FromAuthorization(s.TokenSchemes...)}
 	for _, name := range s.TokenHeaders {
 		if extract := s.TokenSchemes.FromHeader(name); http.CanonicalHeaderKey(name) == "Authorization" {
-			headers[0] = extract
+			places[0] = extract
 		} else {
-			headers = append(headers, extract)
+			places = append(places, extract)
 		}
 	}
-	var query token.Places
+	if s.TokenCookie != "" {
+		places = append(places, token.FromCookie(s.TokenCookie))
+	}
 	if s.TokenQuery != "" {
-		query = token.Places{fromQuery(s.TokenQuery)}
+		places = append(places, fromQuery(s.TokenQuery))
 	}
-	if s.TokenCookie == "" {
-		return places{all: slices.Concat(headers, query)}
-	}
-	return places{
-		all:           slices.Concat(headers, token.Places{token.FromCookie(s.TokenCookie)}, query),
-		withoutCookie: slices.Concat(headers, query),
-	}
+	return places
 }
 
 // fromOriginalQuery takes the token from the URL of the request that a proxy asks about.
@@ -57,26 +47,6 @@ func checkTokenHeaders(names []string) error {
 	return nil
 }
 
-var errCrossSiteCookie = &token.Error{
-	Check: "request", Err: token.ErrNoToken, Reason: "the token's cookie is ignored on a cross-site request",
-}
-
-// read returns the tokens of r, whose original method is method. The cookie of a cross-site request does not
-// authenticate the caller. The cookie still reaches the backend, so its token is among the Others, even if the error is
-// token.ErrNoToken.
-func (p places) read(r *http.Request, method string) (token.Presented, error) {
-	found, err := p.all.Read(r)
-	if err != nil || p.withoutCookie == nil || ownSite(r.Header, method) {
-		return found, err
-	}
-	usable, err := p.withoutCookie.Read(r)
-	if errors.Is(err, token.ErrNoToken) {
-		err = errCrossSiteCookie
-	}
-	usable.Others = slices.DeleteFunc(found.All(), func(raw string) bool { return raw == usable.Token })
-	return usable, err
-}
-
 // deadCookies is a refusal whose response also deletes cookies.
 type deadCookies struct {
 	error
@@ -86,39 +56,36 @@ type deadCookies struct {
 func (d *deadCookies) Unwrap() error { return d.error }
 
 // withDeadCookies adds to a 401 the deletion of the original request's cookie, if its token can never pass again.
-func (a *Authorizer) withDeadCookies(err error, h http.Header, termsOf func() (Terms, error)) error {
+// Another site must not be able to delete the cookie.
+func (a *Authorizer) withDeadCookies(err error, r *http.Request, termsOf func() (Terms, error)) error {
+	h := r.Header
 	if err == nil || a.TokenCookie == "" || h["Cookie"] == nil || kindOf(err).Status != http.StatusUnauthorized {
+		return err
+	}
+	if a.usableHeaders(r) != nil {
 		return err
 	}
 	terms, _ := termsOf()
 	dead, original := &deadCookies{err, http.Header{}}, &http.Request{Header: h, URL: originalURL(h)}
-	hooks.Of(a.Verifier).ClearDead(dead.header, original, a.forwardedPlaces().all, terms.Optional)
+	hooks.Of(a.Verifier).ClearDead(dead.header, original, a.forwardedPlaces(), terms.Optional)
 	return dead
 }
 
-// ownSite reports whether a cookie may identify the sender of a request. On a cross-site request, the cookie counts
-// only if the user followed a link, as with SameSite=Lax. Recognising a link needs the original method, so a cross-site
-// cookie never counts if the proxy omits the method.
-func ownSite(h http.Header, method string) bool {
-	if h.Get(fetchSite) != "cross-site" {
-		return true
-	}
-	return h.Get(fetchMode) == "navigate" && (method == http.MethodGet || method == http.MethodHead)
-}
-
 // forwardedPlaces returns the places of the requests that proxies ask about.
-func (a *Authorizer) forwardedPlaces() places {
-	if a.places.all == nil { // The Authorizer is not from New.
+func (a *Authorizer) forwardedPlaces() token.Places {
+	if a.places == nil { // The Authorizer is not from New.
 		return newPlaces(a.Settings, fromOriginalQuery)
 	}
 	return a.places
 }
 
 // Places returns the places of a request that is addressed to the node itself, such as a logout.
-func (a *Authorizer) Places() token.Places { return newPlaces(a.Settings, token.FromQuery).all }
+func (a *Authorizer) Places() token.Places { return newPlaces(a.Settings, token.FromQuery) }
 
 // TokensOf returns the tokens of a request that is addressed to the node itself. It looks in the same places as a
-// check.
+// check. A backend may have sent r with its client's headers, so the host says nothing, and only Sec-Fetch-Site can
+// make r foreign.
 func (a *Authorizer) TokensOf(r *http.Request) (token.Presented, error) {
-	return newPlaces(a.Settings, token.FromQuery).read(r, r.Method)
+	policy := crosssite.Policy{Trusted: a.TrustedOrigins, IsShared: true}
+	return a.Places().ReadUsable(r, unlessLink(policy, r, r.Method))
 }

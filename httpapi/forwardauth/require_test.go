@@ -148,11 +148,10 @@ func TestCheckTakesTokensFromCookieAndQuery(t *testing.T) {
 		{"from its own site", map[string]string{"Cookie": "session=" + raw, "Sec-Fetch-Site": "same-origin"}, 200},
 		{"from another site", map[string]string{
 			"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "cors",
-		}, 401},
-		// Chromium sends no Sec-Fetch-Site here, which is why proxies.md tells the backend to check Origin.
+		}, 403},
 		{"a WebSocket from another site", map[string]string{
 			"Cookie": "session=" + raw, "Origin": "https://evil.example", "Upgrade": "websocket",
-		}, 200},
+		}, 403},
 		{"by a link", map[string]string{
 			"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate",
 			"X-Forwarded-Method": "GET",
@@ -160,7 +159,7 @@ func TestCheckTakesTokensFromCookieAndQuery(t *testing.T) {
 		{"by a form", map[string]string{
 			"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate",
 			"X-Forwarded-Method": "POST",
-		}, 401},
+		}, 403},
 		{"query", map[string]string{"X-Forwarded-Uri": "/ws?x=1&access_token=" + raw}, 200},
 		{"two in the query", map[string]string{"X-Forwarded-Uri": "/ws?access_token=x&access_token=" + raw}, 401},
 	} {

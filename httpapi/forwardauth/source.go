@@ -17,6 +17,7 @@ const (
 	forwardedHost   = "X-Forwarded-Host"
 	forwardedProto  = "X-Forwarded-Proto"
 	dpop            = "Dpop"
+	origin          = "Origin"
 	fetchSite       = "Sec-Fetch-Site"
 	fetchMode       = "Sec-Fetch-Mode"
 )

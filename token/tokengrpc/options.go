@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"rescind/internal/crosssite"
 	"rescind/token"
 )
 
@@ -92,10 +93,21 @@ func TokenFrom(extractors ...token.Extractor) Option {
 	return func(g *guard) { g.places = places }
 }
 
+// TrustedOrigins lists the front ends on other sites whose gRPC-Web calls a cookie may authenticate, like
+// [token.TrustedOrigins].
+func TrustedOrigins(origins ...string) Option {
+	if err := crosssite.CheckEntries("TrustedOrigins", origins); err != nil {
+		panic("tokengrpc: " + err.Error())
+	}
+	origins = slices.Clone(origins)
+	return func(g *guard) { g.origins = origins }
+}
+
 // extract returns the tokens of a call.
 func (g *guard) extract(ctx context.Context) (token.Presented, error) {
 	if len(g.places) > 0 {
-		return g.places.Read(requestOf(ctx))
+		r := requestOf(ctx)
+		return g.places.ReadUsable(r, crosssite.Policy{Trusted: g.origins}.Usable(r, http.MethodPost))
 	}
 	raw, err := token.BearerOf(metadata.ValueFromIncomingContext(ctx, "authorization")) // This copies no other metadata.
 	return token.Presented{Token: raw}, err
@@ -108,6 +120,7 @@ func requestOf(ctx context.Context) *http.Request {
 	for name, values := range md {
 		r.Header[http.CanonicalHeaderKey(name)] = values
 	}
+	r.Host = r.Header.Get(":authority")
 	return r
 }
 

@@ -100,6 +100,7 @@ type guard struct {
 	optional bool
 	open     []func(context.Context, string) bool
 	places   token.Places
+	origins  []string                           // see TrustedOrigins
 	onError  func(context.Context, error) error // may be nil
 
 	warned atomic.Bool // The interceptor has warned of a token that it does not read.
@@ -136,11 +137,13 @@ func (g *guard) admit(ctx context.Context) (context.Context, bearer, error) {
 	var b bearer
 	verified, err := g.verifier.Observe(ctx, func() (verified *token.Verified, err error) {
 		found, err := g.extract(ctx)
-		if err != nil {
-			if g.optional && errors.Is(err, token.ErrNoToken) {
+		if g.optional && errors.Is(err, token.ErrNoToken) {
+			if len(found.Others) == 0 {
 				hooks.Of(g.verifier).WarnOfUnread(requestOf(ctx), &g.warned)
-				return nil, nil
 			}
+			return nil, g.verifier.VerifyOthers(ctx, found.Others, g.fresh)
+		}
+		if err != nil {
 			return nil, err
 		}
 		b.raw, b.others = found.Token, found.Others

@@ -11,12 +11,3 @@ func IsOrigin(s string) bool {
 	return err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Hostname() != "" &&
 		s == strings.ToLower(u.Scheme+"://"+u.Host)
 }
-
-// IsExactOrigin is like IsOrigin, but also refuses what no browser sends: a wildcard, and the scheme's default port.
-func IsExactOrigin(s string) bool {
-	defaultPort := ":80"
-	if strings.HasPrefix(s, "https:") {
-		defaultPort = ":443"
-	}
-	return IsOrigin(s) && !strings.Contains(s, "*") && !strings.HasSuffix(s, defaultPort)
-}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/network/netpolicy"
+	"rescind/internal/crosssite"
 	"rescind/internal/replica"
 	"rescind/internal/rules"
 	"rescind/internal/wiring/settingtext"
@@ -21,7 +21,7 @@ type Checks struct {
 	TokenSchemes            []string // of the Authorization header; not empty
 	TokenHeaders            []string // besides Authorization with a scheme
 	TokenCookie, TokenQuery string   // empty: no token is looked for there
-	TrustedOrigins          []string // other sites that may log out by cookie
+	TrustedOrigins          []string // other sites that may use the cookie
 	CertificateHeader       string   // empty: no certificate of a client is known
 }
 
@@ -50,8 +50,9 @@ func checkRows(c *Config) []setting {
 			"name of a cookie that may carry the token in checks and logouts; NAME.0, NAME.1 and so on are joined, and a "+
 				"logout clears them; if unset, cookies are ignored", live),
 		row("checks.trusted-origins", "", listOf(&c.Checks.TrustedOrigins, "origins", each(trustedOrigin)),
-			"origins of front ends on other sites that may log out by cookie, such as https://app.example; any other "+
-				"site gets 403; list them in http.cors-origins too, unless a proxy answers preflight requests", live),
+			"origins of front ends on other sites that may use the token's cookie in checks and logouts, such as "+
+				"https://app.example or https://*.example.com; any other site gets 403; a WebSocket, or plain HTTP, needs "+
+				"an entry even for a sibling host; this sets no CORS headers", live),
 		row("checks.token-query", "", text(&c.Checks.TokenQuery, optional(tokenName)),
 			"name of a query parameter that may carry the token in forward-auth requests, for browsers' WebSockets; beware "+
 				"that URLs end up in logs; if unset, the query is ignored", live),
@@ -80,10 +81,10 @@ func tokenSchemes(schemes []string) ([]string, error) {
 }
 
 func trustedOrigin(s string) (string, error) {
-	if netpolicy.IsOrigin(s) && !netpolicy.IsExactOrigin(s) {
-		return "", errors.New("origins without a wildcard or a default port, such as https://app.example")
+	if !crosssite.IsEntry(s) {
+		return "", errors.New("origins such as " + crosssite.EntryForm)
 	}
-	return origin(s)
+	return s, nil
 }
 
 func tokenHeader(name string) (string, error) {
