@@ -24,7 +24,7 @@
 //	protect a route, with options                    Middleware
 //	check a token in another router                  Check
 //	replace jwt.ParseWithClaims                      ParseWithClaims
-//	close a WebSocket or a stream at logout          UntilLogout
+//	end a stream over POST, or at its expiry         UntilLogout
 //	protect gRPC methods, with package tokengrpc     Verifier
 //
 //	accept a refresh token once                      Rotate

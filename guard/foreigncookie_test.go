@@ -90,7 +90,7 @@ func TestACookieFromAnotherSiteAuthenticatesNoChange(t *testing.T) {
 			if c.counts {
 				status, text, visitor = 200, "ada", "ada"
 			}
-			for _, protect := range []func(http.Handler) http.Handler{g.Protect, g.Middleware()} {
+			for _, protect := range []func(http.Handler) http.Handler{g.Protect, token.Middleware(g.Verifier())} {
 				got := browse(protect, c.method+" /", cookie+c.headers)
 				if got.Code != status || !strings.Contains(got.Body.String(), text) || got.Header()["Set-Cookie"] != nil {
 					t.Errorf("%s: got %d %s %v, want %d", c.name, got.Code, got.Body, got.Header(), status)

@@ -137,7 +137,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{error: err})
 	}
 	first.furtherName = hooks.Of(verifier).FurtherName
-	sharePlaces(verifier, cfg.TokenFrom)
+	sharePlaces(verifier, cfg.TokenFrom, cfg.TrustedOrigins)
 	hooks.Of(verifier).WriteError = mismatches.writeError
 	hooks.Of(verifier).Rotations.Repeats = rotation.Options{Grace: rotationGrace, RetryUntilUsed: cfg.RetryUntilUsed}
 

@@ -3,10 +3,8 @@ package guard
 import (
 	"context"
 	"net/http"
-	"sync/atomic"
-	"time"
+	"slices"
 
-	"rescind"
 	"rescind/internal/hooks"
 	"rescind/token"
 )
@@ -18,9 +16,7 @@ func (g *Guard) Middleware(options ...token.Option) func(http.Handler) http.Hand
 		found, _ := g.places.Read(r)
 		return g.explain(found.Token, err)
 	})
-	defaults := []token.Option{
-		token.Realm(realm), token.TokenFrom(g.places...), token.TrustedOrigins(g.origins...), explain,
-	}
+	defaults := []token.Option{token.Realm(realm), token.TokenFrom(g.places...), explain}
 	return token.Middleware(g.verifier, append(defaults, options...)...)
 }
 
@@ -28,9 +24,11 @@ func (g *Guard) Middleware(options ...token.Option) func(http.Handler) http.Hand
 // a bearer token, followed by the places of Config.TokenFrom. The guard closes the verifier.
 func (g *Guard) Verifier() *token.Verifier { return g.verifier }
 
-// sharePlaces makes whatever is built on v read the guard's places. A bearer token still comes first there, because an
-// application whose browsers send cookies usually has gRPC clients that send bearer tokens.
-func sharePlaces(v *token.Verifier, places []token.Extractor) {
+// sharePlaces makes whatever is built on v read the guard's places, and trust its origins. A bearer token still comes
+// first there, because an application whose browsers send cookies usually has gRPC clients that send bearer tokens.
+func sharePlaces(v *token.Verifier, places []token.Extractor, origins []string) {
+	hooks.Of(v).TrustedOrigins = slices.Clone(origins)
+
 	shared := token.Places{token.Bearer}
 	for _, extract := range places {
 		shared = append(shared, func(r *http.Request) (string, error) {
@@ -50,39 +48,15 @@ func sharePlaces(v *token.Verifier, places []token.Extractor) {
 // Node returns the node that holds the guard's revocations.
 func (g *Guard) Node() Node { return g.node }
 
-// UntilLogout returns a context that ends with ctx, or when a check of the token would stop passing. Use it for
-// WebSockets and event streams, which are otherwise checked only when they open. context.Cause gives the reason, which
-// may be the token's expiry; see token.UntilRevoked. Take verified from token.FromContext or Check. If it is nil, the
-// context has already ended. The caller must call the CancelFunc.
+// UntilLogout returns a context that ends with ctx, or when a check of the token would stop passing. Protect ends the
+// context of a GET by itself, so use UntilLogout for a stream over POST, in Fiber, or to end a stream at the token's
+// expiry too. context.Cause gives the reason; see token.UntilRevoked. Take verified from token.FromContext or Check. If
+// it is nil, the context has already ended. The caller must call the CancelFunc.
 func (g *Guard) UntilLogout(ctx context.Context, verified *token.Verified) (context.Context, context.CancelFunc) {
 	if verified == nil {
 		ctx, cancel := context.WithCancelCause(ctx)
 		cancel(token.ErrNoToken)
 		return ctx, func() {}
 	}
-
-	watcher := g.logouts.Abilities.Watcher
-	if watcher == nil {
-		watcher = poller{Checker: g.node}
-	}
-	return token.UntilRevoked(ctx, watcher, verified)
-}
-
-// poller implements token.Watcher for a Node that lacks WatchToken. It repeats the check every second.
-type poller struct{ token.Checker }
-
-func (p poller) WatchToken(t rescind.Token, revoked func()) (stop func()) {
-	var stopped atomic.Bool
-	var poll func()
-	poll = func() {
-		switch {
-		case stopped.Load():
-		case p.Check(t) == rescind.Revoked:
-			revoked()
-		default:
-			time.AfterFunc(time.Second, poll)
-		}
-	}
-	poll()
-	return func() { stopped.Store(true) }
+	return token.UntilRevoked(ctx, g.logouts.Abilities.WatcherOrPoller(), verified)
 }

@@ -20,8 +20,8 @@ var errCrossSiteCookie = fmt.Errorf("%w: %w", ErrNoToken, &problem.Error{
 })
 
 // TrustedOrigins lists the origins of front ends on other sites or hosts whose requests a cookie may authenticate, such
-// as https://app.example or https://*.example.com; see [Middleware].
-// TrustedOrigins panics if an entry has another form.
+// as https://app.example or https://*.example.com; see [Middleware]. The default is guard.Config.TrustedOrigins if the
+// verifier is a guard's. TrustedOrigins panics if an entry has another form.
 func TrustedOrigins(origins ...string) Option {
 	if err := crosssite.CheckEntries("TrustedOrigins", origins); err != nil {
 		panic("token: " + err.Error())

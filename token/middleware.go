@@ -118,6 +118,7 @@ type middleware struct {
 	require  Requirement
 	options  verifyOptions
 	optional bool
+	outlives bool // see OutliveLogout
 	open     []func(*http.Request) bool
 	watcher  Watcher                          // nil unless EndWithToken is set
 	mapError func(*http.Request, error) error // may be nil
@@ -133,6 +134,11 @@ type middleware struct {
 // gets 403, or passes an [Optional] route as anonymous, and keeps its cookies. A WebSocket, or a request over plain
 // HTTP, may count as another site's as soon as its Origin names another host. [TrustedOrigins] lists the exceptions.
 //
+// The context of a GET ends when its token is logged out, or about a second after the node begins to refuse checks.
+// [context.Cause] then returns the error that a check would give. The handler must watch the context, and close a
+// connection that it has hijacked. The context never ends for these reasons in the request's first second, and never
+// for an expiry or a refresh. [OutliveLogout] turns this off, and [EndWithToken] extends it.
+//
 // A request can ask for a fresher check with [VersionHeader] and [MaxStalenessHeader]. A version delays the request
 // for as long as the Checker's WaitFor blocks.
 //
@@ -142,7 +148,7 @@ func Middleware(v *Verifier, opts ...Option) func(http.Handler) http.Handler {
 		panic("token: Middleware needs a Verifier, and got nil")
 	}
 	m := &middleware{verifier: v, realm: "rescind"}
-	m.places = hooks.Of(v).Places
+	m.places, m.origins = hooks.Of(v).Places, hooks.Of(v).TrustedOrigins
 	for _, o := range opts {
 		o(m)
 	}
@@ -181,11 +187,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		next.ServeHTTP(w, r)
 		return
 	}
-	if m.watcher != nil {
-		m.serveUntilRevoked(w, r, verified, next)
-		return
-	}
-	next.ServeHTTP(w, r.WithContext(NewContext(r.Context(), verified)))
+	m.serveAdmitted(w, r, verified, next)
 }
 
 // admit verifies the token of r and checks the route's requirements. usable is as for Places.ReadUsable.

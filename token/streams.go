@@ -40,6 +40,8 @@ type streamSet struct {
 // stands for a new stream, whose token may have been verified long ago. Zero premises always count as failed, so the
 // next tick checks that token.
 type premises struct {
+	extent extent // For watchList, only acceptStale and maxStaleness are set.
+
 	issuer   *trusted
 	keys     *jwks.Set
 	keyUntil rescind.Millis
@@ -103,10 +105,11 @@ func (v *Verifier) failedGroups(groups []*streamGroup, now rescind.Millis) []*st
 	}
 	allFresh, maxLifetime := v.config.Checker == nil || v.freshWithin(tightest), v.maxLifetime()
 	return slices.DeleteFunc(groups, func(g *streamGroup) (holds bool) {
-		return g.issuer != nil && g.sample.current() && (g.keyUntil == 0 || now < g.keyUntil) &&
-			g.maxLifetime == maxLifetime && g.withStatusList(g.sample, now) == g.premises &&
-			verdict != rescind.Unknown && (verdict != rescind.Stale || g.acceptStale) &&
-			(allFresh || v.freshWithin(g.maxStaleness))
+		hasSameTrust := g.extent == watchList ||
+			g.issuer != nil && g.sample.current() && (g.keyUntil == 0 || now < g.keyUntil) &&
+				g.maxLifetime == maxLifetime && g.withStatusList(g.sample, now) == g.premises
+		doesNodeDecide := verdict != rescind.Unknown && (verdict != rescind.Stale || g.acceptStale)
+		return hasSameTrust && doesNodeDecide && (allFresh || v.freshWithin(g.maxStaleness))
 	})
 }
 

@@ -2,7 +2,6 @@ package token
 
 import (
 	"context"
-	"net/http"
 	"sync"
 	"time"
 
@@ -27,9 +26,8 @@ type AliveWatcher interface {
 }
 
 // EndWithToken cancels a request's context when the route's check of its token would stop passing: the token is
-// revoked or expires, its key or issuer is removed, or the node cannot decide. Use it for long-lived connections, such
-// as WebSockets and event streams. [UntilRevoked] describes the timing and the context's cause. Handlers must watch the
-// context, and a handler that has hijacked the connection must close it.
+// revoked or expires, its key or issuer is removed, or the node cannot decide. Use it for a stream that must also end
+// at the expiry, or whose method is not GET. [UntilRevoked] describes the timing and the context's cause.
 //
 // w is usually the Checker. EndWithToken panics if w is nil, because connections would then silently outlive a
 // logout.
@@ -58,15 +56,7 @@ func EndWithToken(w Watcher) Option {
 // w that is a [ClockChecker] and distrusts the clock when the token expires, and an [AliveWatcher] that has stopped.
 func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	s := &stream{end: cancel, watcher: w}
-	s.open(v)
-	others := v.watchOthers(w, cancel)
-	release := func() {
-		s.release()
-		for _, other := range others {
-			other.release()
-		}
-	}
+	release := v.openStreams(w, cancel, watchAll)
 	stopRelease := context.AfterFunc(ctx, release)
 	return ctx, func() {
 		stopRelease()
@@ -75,15 +65,36 @@ func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Contex
 	}
 }
 
+// extent says what a stream watches.
+type extent bool
+
+const (
+	watchAll  extent = false // everything that can make the token's check fail
+	watchList extent = true  // only the token's revocations and the state of the node, also after the expiry
+)
+
+// openStreams watches v and its other tokens until the caller calls release.
+func (v *Verified) openStreams(w Watcher, end context.CancelCauseFunc, e extent) (release func()) {
+	own := &stream{end: end, watcher: w, extent: e}
+	own.open(v)
+	others := v.watchOthers(w, end, e)
+	return func() {
+		own.release()
+		for _, other := range others {
+			other.release()
+		}
+	}
+}
+
 // watchOthers opens a stream for each live token from WithOthers. It calls end when VerifyOthers would refuse one.
-func (v *Verified) watchOthers(w Watcher, end context.CancelCauseFunc) (streams []*stream) {
+func (v *Verified) watchOthers(w Watcher, end context.CancelCauseFunc, e extent) (streams []*stream) {
 	if v.others.Get() == nil || v.verifier == nil {
 		return nil
 	}
 	terms := v.terms
 	terms.asOther = true
 	for _, raw := range *v.others.Get() {
-		s := &stream{watcher: w, end: func(cause error) {
+		s := &stream{watcher: w, extent: e, end: func(cause error) {
 			if !isHarmless(raw, cause) {
 				end(cause)
 			}
@@ -99,16 +110,17 @@ func (v *Verified) watchOthers(w Watcher, end context.CancelCauseFunc) (streams 
 	return streams
 }
 
-// stream watches one token for a call of UntilRevoked.
+// stream watches one token for a call of UntilRevoked, or for a logoutContext.
 type stream struct {
 	end     context.CancelCauseFunc // end takes none of the locks below, so a Watcher may call it under its own.
 	watcher Watcher
+	extent  extent
 
 	// mu guards the fields below. It is taken before streamSet.mu.
 	mu        sync.Mutex
-	token     *Verified // token is the result of the latest check, or nil after release.
-	watches   []func()  // Each function stops the watch of one of the token's names.
-	expiry    *time.Timer
+	token     *Verified    // token is the result of the latest check, or nil after release.
+	watches   []func()     // Each function stops the watch of one of the token's names.
+	expiry    *time.Timer  // expiry is nil for watchList.
 	stopAlive func() bool  // stopAlive is nil unless watcher is an AliveWatcher.
 	group     *streamGroup // group is nil if the check cannot be repeated.
 }
@@ -121,6 +133,12 @@ func (s *stream) open(v *Verified) {
 		s.stopAlive = context.AfterFunc(a.Alive(), func() { s.end(errWatcherStopped) })
 	}
 	s.watchNames()
+	if s.extent == watchList {
+		ofNode := premises{extent: watchList, acceptStale: v.terms.acceptStale, maxStaleness: v.terms.maxStaleness}
+		v.verifier.fileStream(s, ofNode)
+		s.checkList()
+		return
+	}
 	s.expiry = time.AfterFunc(v.timeLeft(), func() { s.end(expiredBy(s.watcher)) })
 	if v.signed.Get() != nil {
 		v.verifier.fileStream(s, premises{})
@@ -152,8 +170,10 @@ func (s *stream) watchNames() {
 	for _, exception := range v.exceptions() {
 		watches = append(watches, v.watchAsOther(w, exception, revoked))
 	}
-	watches = append(watches, s.watchRotation(revoked)...)
-	watches = append(watches, s.watchForcedRefresh()...)
+	if s.extent == watchAll {
+		watches = append(watches, s.watchRotation(revoked)...)
+		watches = append(watches, s.watchForcedRefresh()...)
+	}
 	s.stopWatches()
 	s.watches = watches
 }
@@ -205,6 +225,10 @@ func (s *stream) checkAgain(clockStepped bool) {
 	if old == nil {
 		return
 	}
+	if s.extent == watchList {
+		s.checkList()
+		return
+	}
 	v, p, err := old.verifier.checkAgain(old)
 	if err != nil {
 		s.end(err)
@@ -220,6 +244,13 @@ func (s *stream) checkAgain(clockStepped bool) {
 	v.verifier.fileStream(s, p)
 }
 
+// checkList ends the stream if the node refuses its token. The caller holds s.mu.
+func (s *stream) checkList() {
+	if err := s.token.checkList(); err != nil {
+		s.end(err)
+	}
+}
+
 // release stops all that could end the stream. It may be called more than once.
 func (s *stream) release() {
 	s.mu.Lock()
@@ -228,7 +259,9 @@ func (s *stream) release() {
 		return
 	}
 	s.stopWatches()
-	s.expiry.Stop()
+	if s.expiry != nil {
+		s.expiry.Stop()
+	}
 	if s.stopAlive != nil {
 		s.stopAlive()
 	}
@@ -260,10 +293,3 @@ var (
 	errWatcherStopped = refuse(ErrNotReady, "revocation", "this node has stopped receiving revocations")
 	errExpired        = refuseClaim(ErrExpired, "time", "exp", "the token has expired", "")
 )
-
-// serveUntilRevoked serves r with a context that ends when a check of its token would stop passing.
-func (m *middleware) serveUntilRevoked(w http.ResponseWriter, r *http.Request, v *Verified, next http.Handler) {
-	ctx, stop := UntilRevoked(NewContext(r.Context(), v), m.watcher, v)
-	defer stop()
-	next.ServeHTTP(w, r.WithContext(ctx))
-}

@@ -20,6 +20,9 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// Places apply to a route without the option TokenFrom. nil means token.Bearer alone.
 	Places Places
 
+	// TrustedOrigins apply to a route without the option of that name.
+	TrustedOrigins []string
+
 	// WarnOfUnread logs a warning if r, which passes as anonymous, seems to carry a JWT. It sets warned, and logs
 	// nothing once warned is set.
 	WarnOfUnread func(r *http.Request, warned *atomic.Bool)

@@ -45,6 +45,7 @@ func TestACookieFromAnotherSiteAuthenticatesNoCall(t *testing.T) {
 		{origin: other, want: codes.PermissionDenied},
 		{origin: other, options: []tokengrpc.Option{tokengrpc.Optional()}},
 		{origin: other, options: []tokengrpc.Option{tokengrpc.TrustedOrigins(other)}, isAda: true},
+		{origin: "https://partner.example", isAda: true},
 		{origin: "https://api.example", isAda: true},
 	} {
 		md := metadata.Pairs(":authority", "api.example:443", "origin", c.origin, "cookie", "jwt="+raw)

@@ -111,7 +111,7 @@ func newGuard(v *token.Verifier, opts []Option) *guard {
 		panic("tokengrpc: an interceptor needs a Verifier, and got nil")
 	}
 	g := &guard{verifier: v, verify: v.VerifyFresh}
-	g.places = hooks.Of(v).Places
+	g.places, g.origins = hooks.Of(v).Places, hooks.Of(v).TrustedOrigins
 	for _, o := range opts {
 		o(g)
 	}

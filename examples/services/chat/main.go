@@ -1,4 +1,4 @@
-// Command chat echoes the messages of a WebSocket at GET /chat, and closes the socket when its token ends. GET /me
+// Command chat echoes the messages of a WebSocket at GET /chat, and closes the socket at the logout. GET /me
 // names the caller. Browsers cannot set headers on a WebSocket, so the token may also be in the query, as ?token=.
 //
 //	RESCIND_CLUSTER_FOLLOW  the login service's address for followers, such as login:7947, or none to run alone
@@ -37,32 +37,29 @@ func run(ctx context.Context) error {
 	defer g.Close()
 
 	mux := http.NewServeMux()
-	mux.Handle("GET /chat", g.Protect(chat{guard: g}))
+	mux.Handle("GET /chat", g.Protect(http.HandlerFunc(chat)))
 	mux.Handle("GET /me", g.Protect(http.HandlerFunc(service.Me)))
 	mux.HandleFunc("GET /ready", g.Ready)
 	mux.Handle("GET /metrics", service.Metrics(guardmetrics.OfFollower(g)))
 	return service.Serve(ctx, mux)
 }
 
-type chat struct{ guard *guard.Guard }
-
-func (c chat) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func chat(w http.ResponseWriter, r *http.Request) {
 	socket, err := websocket.Accept(w, r, nil)
 	if err != nil {
 		return // Accept has answered.
 	}
 	defer socket.CloseNow()
 
-	// Protect has checked only the request that opens the socket.
 	caller, _ := token.FromContext(r.Context())
-	loggedIn, cancel := c.guard.UntilLogout(r.Context(), caller)
-	defer cancel()
+	loggedIn := r.Context()                // The logout ends this context.
+	ctx := context.WithoutCancel(loggedIn) // A cancelled Read would drop the socket without a close frame.
 	closeSocket := func() { socket.Close(statusTokenEnded, "the token has ended") }
 	stop := context.AfterFunc(loggedIn, closeSocket)
 	defer stop()
 
 	for {
-		kind, message, err := socket.Read(r.Context())
+		kind, message, err := socket.Read(ctx)
 		if err != nil {
 			return
 		}
@@ -72,7 +69,7 @@ func (c chat) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 
 		reply := fmt.Appendf(nil, "%s: %s", caller.Token.Subject, message)
-		if err := socket.Write(r.Context(), kind, reply); err != nil {
+		if err := socket.Write(ctx, kind, reply); err != nil {
 			return
 		}
 	}

@@ -1,0 +1,174 @@
+package token
+
+// This file ends the context of a GET behind Middleware at the logout.
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+)
+
+// logoutGrace is the age below which no logout ends a request. Ordinary requests thus finish, and need no watch.
+const logoutGrace = time.Second
+
+// OutliveLogout keeps a logout, and a node that cannot decide, from ending the context of a GET; see [Middleware]. Use
+// it for a download that must finish. It also exempts the route from a Middleware around the whole router, but not
+// from [EndWithToken].
+func OutliveLogout() Option {
+	return func(m *middleware) { m.outlives = true }
+}
+
+// serveAdmitted serves r, whose token is v, with the context that the route's options call for.
+func (m *middleware) serveAdmitted(w http.ResponseWriter, r *http.Request, v *Verified, next http.Handler) {
+	ctx := r.Context()
+	mayStream := r.Method == http.MethodGet || r.Method == http.MethodConnect // HTTP/2 opens a WebSocket with CONNECT.
+	switch {
+	case m.watcher != nil:
+		var stop func()
+		ctx, stop = UntilRevoked(ctx, m.watcher, v)
+		defer stop()
+	case m.outlives:
+		exempt(ctx)
+	case mayStream && m.verifier.config.Checker != nil:
+		ending := &logoutContext{Context: ctx, token: v}
+		defer ending.leave()
+		ctx = ending
+	}
+	next.ServeHTTP(w, r.WithContext(NewContext(ctx, v)))
+}
+
+// logoutContext ends with its parent, or when its token is logged out or its node refuses checks. It does nothing until
+// the first call of Done or Err, so a handler that never waits pays only for this value.
+type logoutContext struct {
+	context.Context // the parent; Fiber's adaptor finds the parent's values by this field's name
+	token           *Verified
+
+	watch    atomic.Pointer[logoutWatch] // This is set once, by watched.
+	isExempt atomic.Bool                 // A route further in has the option OutliveLogout.
+}
+
+// logoutWatch is the part of a logoutContext that a waiting handler needs.
+type logoutWatch struct {
+	link         detachableParent
+	ctx          context.Context // a child of link
+	cancel       context.CancelCauseFunc
+	watching     context.Context // a child of ctx; the token is watched until it ends
+	stopWatching context.CancelFunc
+}
+
+// logoutContextKey finds the innermost logoutContext.
+type logoutContextKey struct{}
+
+func (c *logoutContext) Done() <-chan struct{} { return c.watched().ctx.Done() }
+func (c *logoutContext) Err() error            { return c.watched().ctx.Err() }
+
+func (c *logoutContext) Value(key any) any {
+	if key == (logoutContextKey{}) {
+		return c
+	}
+	if w := c.watch.Load(); w != nil {
+		return w.ctx.Value(key) // Package context finds the cause, and attaches children, through Value.
+	}
+	return c.Context.Value(key)
+}
+
+// exempt keeps every logoutContext in ctx from ending at a logout.
+func exempt(ctx context.Context) {
+	if c, ok := ctx.Value(logoutContextKey{}).(*logoutContext); ok {
+		c.isExempt.Store(true)
+		exempt(c.Context)
+	}
+}
+
+// watched returns the watch of c, and starts it at the first call.
+func (c *logoutContext) watched() *logoutWatch {
+	if w := c.watch.Load(); w != nil {
+		return w
+	}
+
+	w := &logoutWatch{link: detachableParent{Context: c.Context}}
+	w.ctx, w.cancel = context.WithCancelCause(&w.link)
+	w.watching, w.stopWatching = context.WithCancel(w.ctx)
+	if !c.watch.CompareAndSwap(nil, w) {
+		w.cancel(nil)
+		return c.watch.Load()
+	}
+
+	age := max(0, c.token.verifier.config.Now().Sub(c.token.at))
+	if age >= logoutGrace {
+		c.watchToken(w)
+		return w
+	}
+	grace := time.AfterFunc(logoutGrace-age, func() { c.watchToken(w) })
+	context.AfterFunc(w.watching, func() { grace.Stop() })
+	return w
+}
+
+// watchToken cancels w at a logout, until w.watching ends.
+func (c *logoutContext) watchToken(w *logoutWatch) {
+	if w.watching.Err() != nil {
+		return
+	}
+	end := func(cause error) {
+		if isLogoutOrRefusal(cause) && !c.isExempt.Load() {
+			w.cancel(cause)
+		}
+	}
+	watcher := c.token.verifier.node.WatcherOrPoller()
+	context.AfterFunc(w.watching, c.token.openStreams(watcher, end, watchList))
+}
+
+// leave runs when the middleware returns. It does not end c, because some routers call their handler only afterwards.
+//
+// net/http ends the parent with the request, which releases the watch. Any other parent may never end, as in fasthttp,
+// so leave releases what the handler has started.
+func (c *logoutContext) leave() {
+	w := c.watch.Load()
+	if w == nil {
+		return
+	}
+	if endsWithRequest := c.Context.Done() != nil && c.Context.Value(http.ServerContextKey) != nil; !endsWithRequest {
+		w.stopWatching()
+		w.link.detach()
+	}
+}
+
+// detachableParent lets go of a child without cancelling it. Package context calls AfterFunc only for a parent of
+// another package, for which each child needs a goroutine.
+type detachableParent struct {
+	context.Context
+	stop func() bool // nil unless AfterFunc has been called
+}
+
+func (p *detachableParent) AfterFunc(f func()) (stop func() bool) {
+	p.stop = context.AfterFunc(p.Context, f)
+	return p.stop
+}
+
+func (p *detachableParent) detach() {
+	if p.stop != nil {
+		p.stop()
+	}
+}
+
+// isLogoutOrRefusal reports whether a check has failed because of a logout or the state of the node. An expiry, a
+// rotation and a forced refresh leave the user logged in.
+func isLogoutOrRefusal(err error) bool {
+	isLogout := errors.Is(err, ErrRevoked) && !errors.Is(err, ErrReused) || errors.Is(err, ErrPredated)
+	return isLogout || isUndecided(err)
+}
+
+// checkList asks only the node about v, whose signature and times it takes for granted.
+func (v *Verified) checkList() error {
+	options := v.terms.options()
+	options.allowRetired = true
+	err := v.verifier.checkRevocation(v.signed.Get(), options, rescind.MillisOf(v.verifier.config.Now()))
+	if !isLogoutOrRefusal(err) {
+		return nil
+	}
+	return err
+}
