@@ -376,7 +376,24 @@ followers: {enabled: true, secret: f}
 	}
 }
 
-const listeners = "grpc: {enabled: true}\nadmin: {enabled: true}\n"
+const listeners = "grpc: {enabled: true}\n"
+
+func TestOnlyTheNamespaceReachesTheAdminEndpointsByDefault(t *testing.T) {
+	t.Parallel()
+	o := render(t, needed)
+	for object, want := range map[string]string{
+		"ConfigMap/r-rescind":     "addr: 0.0.0.0:8081",
+		"Service/r-rescind-admin": "targetPort:admin",
+		"NetworkPolicy/r-rescind": "from:[map[podSelector:map[]]] ports:[map[port:admin]]",
+	} {
+		if got := fmt.Sprint(o[object]); !strings.Contains(got, want) {
+			t.Errorf("%s lacks %q: %s", object, want, got)
+		}
+	}
+	if public := fmt.Sprint(o["Service/r-rescind"]); strings.Contains(public, "admin") {
+		t.Errorf("the Service for checks has the admin port: %s", public)
+	}
+}
 
 // TestMembersAndFollowersAlike: a listener is in the settings, the pod, a Service and the policy of both.
 func TestMembersAndFollowersAlike(t *testing.T) {

@@ -54,7 +54,7 @@ func TestChartWithDisks(t *testing.T) {
 	users := r.startTraffic(spreadsWithin, r.members)
 	r.members.drain()
 
-	r.upgrade("admin.enabled=true")
+	r.upgrade("admin.port=8082")
 	r.members.settle()
 	if members := r.rescind("members"); !strings.Contains(members, "rescind-2") {
 		t.Errorf("rescind members prints:\n%s", members)

@@ -21,7 +21,7 @@ func (r *release) resize(replicas int) {
 			var cluster struct {
 				Quorum struct{ Names, Before []string }
 			}
-			_, body := send(net.JoinHostPort(p.Status.PodIP, r.members.port), "GET /v1/cluster", r.secrets["admin.token"], "")
+			_, body := send(net.JoinHostPort(p.Status.PodIP, "8081"), "GET /v1/cluster", r.secrets["admin.token"], "")
 			if err := json.Unmarshal([]byte(body), &cluster); err != nil {
 				return false
 			}

@@ -105,10 +105,9 @@ service:
 # Serves Envoy's gRPC ext_authz API on the same Services.
 grpc: {enabled: false, port: 9001}
 
-# Moves the admin endpoints, the dashboard and /metrics to a separate listener, behind the Service
-# RELEASE-rescind-admin.
+# The admin endpoints, the dashboard and /metrics have their own listener, behind the Service RELEASE-rescind-admin.
 admin:
-  enabled: false
+  enabled: true # if false, whoever may send a check also reaches them, and reads the metrics without a token
   port: 8081
   clients: [] # NetworkPolicy peers that may reach it, including Prometheus; if empty, the pods of this namespace
 
