@@ -22,8 +22,20 @@ func inUTF16(text string) string {
 	return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
 }
 
+// Taking these bytes for the secret would refuse every token of an issuer that signs with the text.
+func TestSecretFileInUTF16NeedsAMark(t *testing.T) {
+	issuer := hsIssuer()
+	issuer.HS256Secret, issuer.HS256SecretFile = nil, savedAs(t, inUTF16("0123456789abcdef9f8e7d6c5b4a3210")[2:])
+	config := VerifierConfig{Issuers: []TrustedIssuer{issuer}, DangerouslyIgnoreRevocations: true}
+	_, err := NewVerifier(t.Context(), config)
+	if err == nil || !strings.Contains(err.Error(), "UTF-16 without a byte-order mark") {
+		t.Errorf("got %v, want the cause", err)
+	}
+}
+
 func TestSecretFilesAsPeopleSaveThem(t *testing.T) {
 	const secret, short = "0123456789abcdef9f8e7d6c5b4a3210fedcba98", "0123456789abcdef9f8e7d6c5b4a321"
+	unmarked := inUTF16(secret)[2:]
 	const random = "\x9f\x03" + secret + "\n"
 	for name, c := range map[string]struct {
 		saved, encoding, warning string
@@ -35,6 +47,8 @@ func TestSecretFilesAsPeopleSaveThem(t *testing.T) {
 		"two newlines": {saved: secret + "\n\n", warning: "line break", accepted: []string{secret, secret + "\n\n"}},
 		"quotes":       {saved: `"` + secret + "\"\r\n", warning: "quotes", accepted: []string{secret, `"` + secret + `"`}},
 		"UTF-16":       {saved: inUTF16(secret), warning: "UTF-16", accepted: []string{secret, inUTF16(secret)}},
+		"big-endian":   {saved: "\xfe\xff\x00" + unmarked + "\n", warning: "UTF-16", accepted: []string{secret}},
+		"a zero byte":  {saved: "\x00" + secret, accepted: []string{"\x00" + secret}, refused: secret},
 		"binary":       {saved: random, accepted: []string{random}, refused: strings.TrimSpace(random)},
 		"base64":       {saved: inUTF16(b64([]byte(secret))), encoding: "base64", accepted: []string{secret}},
 		"an env file": {

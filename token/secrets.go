@@ -35,6 +35,15 @@ func extraTextAdvice(content []byte) string {
 	return ""
 }
 
+// meantSecret returns what the author of a file probably meant by its content. The text is decoded before its last line
+// break is removed, because that break has two bytes in UTF-16.
+func meantSecret(content []byte) []byte {
+	if clean := userfile.Secret(content); !bytes.Equal(clean, content) {
+		return clean
+	}
+	return jwks.TrimNewline(content)
+}
+
 // loadSecrets returns the set of the issuer's HMAC secrets.
 //
 // A file may hold more than its author meant, such as a byte-order mark or quotes. The application may sign with
@@ -63,11 +72,15 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 			return nil, fmt.Errorf("hs256-secret-file: use the path of a file that can be read: %w",
 				userfile.Redact(err))
 		}
+		if err := userfile.CheckSecret(content); err != nil {
+			return nil, fmt.Errorf("hs256-secret-file: %w, or in base64 with hs256-secret-encoding if the issuer signs "+
+				"with exactly these bytes", err)
+		}
 		stored := jwks.TrimNewline(content)
-		if meant := userfile.Secret(stored); s.add(stored) != nil {
+		if meant := meantSecret(content); s.add(stored) != nil {
 			err = s.add(meant)
 		} else if key, _ := s.decode(meant); !bytes.Equal(key, s.keys[len(s.keys)-1]) {
-			ambiguous = append(ambiguous, stored)
+			ambiguous = append(ambiguous, content)
 		}
 		switch advice := extraTextAdvice(stored); {
 		case err != nil && advice != "":
@@ -87,13 +100,14 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 			return nil, err
 		}
 	}
-	for _, stored := range ambiguous { // These come last, so that they never take the place of another secret.
+	for _, content := range ambiguous { // These come last, so that they never take the place of another secret.
 		outcome := "tokens are accepted whether they are signed with the file's exact bytes or with the clean secret; " +
 			"save the file as the issuer uses it"
-		if err := s.add(userfile.Secret(stored)); err != nil {
+		if err := s.add(meantSecret(content)); err != nil {
 			outcome = "only the file's exact bytes verify tokens, because the clean secret is refused: " + err.Error()
 		}
-		log.Warn("an HMAC secret file has "+userfile.Accident(string(stored))+"; "+outcome, "issuer", c.Issuer)
+		accident := userfile.Accident(string(jwks.TrimNewline(content)))
+		log.Warn("an HMAC secret file has "+accident+"; "+outcome, "issuer", c.Issuer)
 	}
 	if s.short {
 		log.Warn("an HMAC secret is shorter than its algorithm needs, and easier to guess; rotate to a longer "+

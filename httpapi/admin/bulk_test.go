@@ -203,9 +203,9 @@ func TestBulkLeavesABodyUnread(t *testing.T) {
 	server := httptest.NewUnstartedServer(apitest.New(t).API.Handler())
 	server.Config.ErrorLog = log.New(&serverLog, "", 0)
 	server.Start()
-	brokenUTF16 := "\xff\xfe\x3d\xd8" + strings.Repeat("x\x00", 8000)
+	unmarkedUTF16 := strings.Repeat("x\x00", 8000)
 	for range 20 {
-		req, _ := http.NewRequest("POST", server.URL+"/v1/revocations/bulk", strings.NewReader(brokenUTF16))
+		req, _ := http.NewRequest("POST", server.URL+"/v1/revocations/bulk", strings.NewReader(unmarkedUTF16))
 		req.Header.Set("Authorization", "Bearer "+apitest.AdminToken)
 		req.Header.Set("Content-Type", "application/x-ndjson")
 		resp, err := server.Client().Do(req)

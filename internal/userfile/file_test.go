@@ -122,7 +122,7 @@ func TestReadPEMLosesNoBlock(t *testing.T) {
 		blocks int
 	}{
 		"a mark in each joined file": {"\uFEFF" + block + "\uFEFF" + block, 2},
-		"UTF-16":                     {inUTF16(two, binary.BigEndian), 2},
+		"UTF-16":                     {inUTF16("\uFEFF"+two, binary.BigEndian), 2},
 		"carriage returns alone":     {strings.ReplaceAll(two, "\n", "\r"), 2},
 		"indented":                   {"  " + strings.ReplaceAll(two, "\n", "\n  "), 2},
 		"joined without a break":     {strings.TrimSpace(block) + "\uFEFF" + block, 2},

@@ -25,8 +25,6 @@ func TestEveryEncodingGivesTheSameText(t *testing.T) {
 		for name, saved := range map[string]string{
 			"UTF-8":            text,
 			"UTF-8 with BOM":   "\uFEFF" + text,
-			"UTF-16LE":         inUTF16(text, binary.LittleEndian),
-			"UTF-16BE":         inUTF16(text, binary.BigEndian),
 			"UTF-16LE and BOM": inUTF16("\uFEFF"+text, binary.LittleEndian),
 			"UTF-16BE and BOM": inUTF16("\uFEFF"+text, binary.BigEndian),
 		} {
@@ -42,7 +40,7 @@ func TestEveryEncodingGivesTheSameText(t *testing.T) {
 }
 
 func TestOtherBytesPassUnchanged(t *testing.T) {
-	for _, text := range []string{"Zo\xeb", "one\x00two\x00", "\x00\x00\x00\x00", "a\uFEFF"} {
+	for _, text := range []string{"Zo\xeb", "one\x00two\x00", "a\uFEFF"} {
 		if got, err := io.ReadAll(userfile.NewReader(strings.NewReader(text))); err != nil || string(got) != text {
 			t.Errorf("%q: got %q, %v", text, got, err)
 		}
@@ -51,18 +49,26 @@ func TestOtherBytesPassUnchanged(t *testing.T) {
 
 func TestErrorsFollowTheText(t *testing.T) {
 	failure := errors.New("disk failure")
-	for name, c := range map[string]struct {
-		in   io.Reader
-		want error
-	}{
-		"half a unit":          {strings.NewReader("\xff\xfea\x00b"), userfile.ErrBrokenUTF16},
-		"half a pair":          {strings.NewReader("\xff\xfea\x00\x3d\xd8b\x00"), userfile.ErrBrokenUTF16},
-		"half a pair, the end": {strings.NewReader("\xff\xfea\x00\x3d\xd8"), userfile.ErrBrokenUTF16},
-		"a failure in UTF-8":   {io.MultiReader(strings.NewReader("a"), iotest.ErrReader(failure)), failure},
-		"a failure in UTF-16":  {io.MultiReader(strings.NewReader("\xff\xfea\x00"), iotest.ErrReader(failure)), failure},
+	for _, saved := range []string{"\uFEFFa", "\xff\xfea\x00"} {
+		in := io.MultiReader(strings.NewReader(saved), iotest.ErrReader(failure))
+		if got, err := io.ReadAll(userfile.NewReader(in)); string(got) != "a" || !errors.Is(err, failure) {
+			t.Errorf("%q: got %q, %v; want \"a\", %v", saved, got, err, failure)
+		}
+	}
+}
+
+func TestRefusedEncodingsAreNamed(t *testing.T) {
+	for saved, want := range map[string]string{
+		inUTF16("jti\r\n", binary.LittleEndian): "UTF-16 without a byte-order mark",
+		inUTF16("jti\r\n", binary.BigEndian):    "UTF-16 without a byte-order mark",
+		"\xff\xfe\x00\x00a\x00\x00\x00":         "UTF-32",
+		"\x00\x00\xfe\xff\x00\x00\x00a":         "UTF-32",
+		"\xff\xfea\x00b":                        "incomplete character",
+		"\xff\xfea\x00\x3d\xd8b\x00":            "incomplete character",
+		"\xff\xfea\x00\x3d\xd8":                 "incomplete character",
 	} {
-		if got, err := io.ReadAll(userfile.NewReader(c.in)); string(got) != "a" || !errors.Is(err, c.want) {
-			t.Errorf("%s: got %q, %v; want \"a\", %v", name, got, err, c.want)
+		if _, err := userfile.Text([]byte(saved)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", saved, err, want)
 		}
 	}
 }

@@ -10,19 +10,19 @@ import (
 	"unicode/utf8"
 )
 
-var errUTF32 = errors.New("the text is UTF-32; save it again as UTF-8")
+var errBrokenUTF16 = errors.New("the text is UTF-16 but has an incomplete character; save it again as UTF-8")
 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 // Text returns content as UTF-8 whose lines end in \n. It also removes the byte-order marks that joining two files
 // leaves at the start of a line.
 func Text(content []byte) ([]byte, error) {
-	if bytes.HasPrefix(content, []byte("\xff\xfe\x00\x00")) || bytes.HasPrefix(content, []byte("\x00\x00\xfe\xff")) {
-		return nil, errUTF32
-	}
 	decoded, err := io.ReadAll(NewReader(bytes.NewReader(content)))
 	if err != nil {
 		return nil, err
+	}
+	if IsUTF16(content) && bytes.ContainsRune(decoded, utf8.RuneError) { // That would silently change a name or a secret.
+		return nil, errBrokenUTF16
 	}
 	text := strings.TrimLeft(lineEnds.Replace(string(decoded)), byteOrderMark)
 	return []byte(strings.ReplaceAll(text, "\n"+byteOrderMark, "\n")), nil
@@ -73,6 +73,16 @@ func Secret(content []byte) []byte {
 	return []byte(secret)
 }
 
+// CheckSecret returns an error if the content of a file with a secret is text in an encoding that [Text] refuses. A
+// random secret may start like such text, but does not have as many zero bytes.
+func CheckSecret(content []byte) error {
+	if 3*bytes.Count(content, []byte{0}) <= len(content) {
+		return nil
+	}
+	_, err := Text(content)
+	return err
+}
+
 // assignment matches a line that sets a variable. The name must look like one, because a random secret may contain "=",
 // and a value must follow, because base64 ends with "=".
 var assignment = regexp.MustCompile(
@@ -91,10 +101,10 @@ func HasComment(content []byte) bool {
 	return utf8.Valid(secret) && comment.Match(secret)
 }
 
-// IsUTF16 reports whether content starts like UTF-16 text.
+// IsUTF16 reports whether content starts like UTF-16 text, with or without the mark that [Text] requires.
 func IsUTF16(content []byte) bool {
 	marked := bytes.HasPrefix(content, []byte{0xFF, 0xFE}) || bytes.HasPrefix(content, []byte{0xFE, 0xFF})
-	return marked || unmarkedOrder(content) != nil
+	return marked || startsWithZero(content)
 }
 
 // Accident names what an editor or a shell has probably added to a value. The result completes the sentence "the
