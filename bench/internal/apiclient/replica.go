@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -181,17 +180,9 @@ func TLSConfig(caFile string, isInsecure bool) (*tls.Config, error) {
 	if caFile == "" {
 		return nil, nil
 	}
-	pem, err := userfile.ReadPEM(caFile, userfile.MaxBytes)
+	roots, err := userfile.RootsBesideSystem(caFile)
 	if err != nil {
 		return nil, fmt.Errorf("read --ca-file: %w", err)
-	}
-
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, errors.New("--ca-file holds no certificate in PEM")
 	}
 	return &tls.Config{RootCAs: roots}, nil
 }

@@ -188,13 +188,9 @@ func Secret(path string) (string, error) {
 }
 
 func (l Login) authorities() (*x509.CertPool, error) {
-	b, err := userfile.ReadPEM(l.CAFile, userfile.MaxBytes)
+	pool, err := userfile.Roots(l.CAFile)
 	if err != nil {
 		return nil, fmt.Errorf("nats.tls-ca-file: %w (in Go: cluster.Config.NATS.CAFile)", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(b) {
-		return nil, errors.New("nats.tls-ca-file: the file holds no certificate in PEM (in Go: cluster.Config.NATS.CAFile)")
 	}
 	return pool, nil
 }

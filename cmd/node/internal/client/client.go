@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -55,9 +54,6 @@ func addClientFlags(fs *pflag.FlagSet, first ...string) clientFlags {
 		json: fs.Bool("json", false, "print JSON"),
 	}
 }
-
-// maxPEM bounds the file of --ca-file, in bytes.
-const maxPEM = 16 << 20
 
 // fromEnvironment returns a variable without the carriage return or the quotes that an env file leaves in it.
 func fromEnvironment(name string) string { return userfile.Value(os.Getenv(name)) }
@@ -133,7 +129,7 @@ func (f clientFlags) newClient() (*apiClient, error) {
 func (f clientFlags) tls() (*tls.Config, error) {
 	c := new(tls.Config)
 	if *f.caFile != "" {
-		roots, err := loadRoots(*f.caFile)
+		roots, err := userfile.RootsBesideSystem(*f.caFile)
 		if err != nil {
 			return nil, Usage("--ca-file: %v", err)
 		}
@@ -150,21 +146,6 @@ func (f clientFlags) tls() (*tls.Config, error) {
 		c.Certificates = []tls.Certificate{pair}
 	}
 	return c, nil
-}
-
-func loadRoots(caFile string) (*x509.CertPool, error) {
-	pem, err := userfile.ReadPEM(caFile, maxPEM)
-	if err != nil {
-		return nil, err
-	}
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s holds no certificate in PEM", caFile)
-	}
-	return roots, nil
 }
 
 // response is a node's answer with its whole body.

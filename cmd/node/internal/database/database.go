@@ -73,7 +73,7 @@ func parse(rawURL string) (*target, error) {
 		return nil, errors.New("the URL must start with postgres:// or mysql://")
 	}
 
-	params, err := parseParameters(u.RawQuery)
+	params, err := parseParameters(u.RawQuery, t.isPostgres && !u.IsJDBC)
 	if err != nil {
 		return nil, err
 	}

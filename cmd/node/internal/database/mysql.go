@@ -3,7 +3,6 @@ package database
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"database/sql/driver"
 	"errors"
 	"fmt"
@@ -150,46 +149,13 @@ func mysqlTLS(request tlsRequest, host string) (*tls.Config, error) {
 	case "system":
 		return cfg, nil
 	}
-	pem, err := request.ca.readFile()
-	if err != nil {
+	var err error
+	if cfg.RootCAs, err = request.ca.readRoots(); err != nil {
 		return nil, err
-	}
-	cfg.RootCAs = x509.NewCertPool()
-	if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("the URL's %s must name a file with certificates in PEM", request.ca.name)
 	}
 	if request.mode == tlsVerifyCA || (request.allowsAnyHost && request.mode != tlsVerifyFull) {
 		cfg.InsecureSkipVerify = true // #nosec G402 -- VerifyConnection verifies the chain
 		cfg.VerifyConnection = func(state tls.ConnectionState) error { return verifyChain(state, cfg.RootCAs) }
 	}
 	return cfg, nil
-}
-
-func clientCertificate(cert, key parameter) (tls.Certificate, error) {
-	if cert.value == "" || key.value == "" {
-		return tls.Certificate{}, errors.New("the URL must have both ssl-cert and ssl-key, or neither")
-	}
-	certPEM, err := cert.readFile()
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	keyPEM, err := key.readFile()
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	pair, err := tls.X509KeyPair(certPEM, keyPEM)
-	if err != nil {
-		return pair, fmt.Errorf("the URL's %s and %s must name a certificate and its key: %w", cert.name, key.name, err)
-	}
-	return pair, nil
-}
-
-// verifyChain verifies the server's certificate, whichever host it names. Those of Cloud SQL name no host.
-func verifyChain(state tls.ConnectionState, roots *x509.CertPool) error {
-	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
-	for _, intermediate := range state.PeerCertificates[1:] { // A handshake without a certificate has already failed.
-		options.Intermediates.AddCert(intermediate)
-	}
-	_, err := state.PeerCertificates[0].Verify(options)
-	return err
 }

@@ -8,8 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"rescind/internal/userfile"
 )
 
 // parameter is one name=value of a URL, decoded.
@@ -26,12 +24,19 @@ type parameters struct {
 	mayHoldPassword bool
 }
 
-func parseParameters(rawQuery string) (*parameters, error) {
+// parseParameters splits a query. keepsPlus says that a plus sign stands for itself, as in libpq and pgx, and not for a
+// blank.
+func parseParameters(rawQuery string, keepsPlus bool) (*parameters, error) {
+	unescape := url.QueryUnescape
+	if keepsPlus {
+		unescape = url.PathUnescape
+	}
+
 	params := &parameters{mayHoldPassword: strings.Contains(rawQuery, "@")}
 	for pair := range strings.SplitSeq(rawQuery, "&") {
 		rawName, rawValue, hasValue := strings.Cut(pair, "=")
-		name, nameErr := url.QueryUnescape(rawName)
-		value, valueErr := url.QueryUnescape(rawValue)
+		name, nameErr := unescape(rawName)
+		value, valueErr := unescape(rawValue)
 		// After a wrong separator, a value could swallow the parameter that asks for TLS.
 		if nameErr != nil || valueErr != nil || wrongSeparator.MatchString(pair) {
 			return nil, errors.New("the URL's parameters are malformed; separate them with &, and percent-encode their " +
@@ -165,13 +170,4 @@ func (p parameter) cure(general string) string {
 		}
 	}
 	return general
-}
-
-// readFile reads the PEM file that the parameter names.
-func (p parameter) readFile() ([]byte, error) {
-	content, err := userfile.ReadText(p.value, userfile.MaxBytes)
-	if err != nil {
-		return nil, fmt.Errorf("the URL's %s must name a readable PEM file: %w", p.name, userfile.Redact(err))
-	}
-	return content, nil
 }

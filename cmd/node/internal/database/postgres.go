@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -21,6 +21,10 @@ import (
 var pgxParameters = strings.Fields(`application_name channel_binding connect_timeout database dbname
 	default_query_exec_mode host krbspn krbsrvname max_protocol_version min_protocol_version options passfile password
 	port require_auth service servicefile sslcertmode sslnegotiation sslpassword sslsni target_session_attrs user`)
+
+// pgxChoices are those of pgxParameters whose values are words in lower case.
+var pgxChoices = strings.Fields(`channel_binding default_query_exec_mode max_protocol_version min_protocol_version
+	require_auth sslcertmode sslnegotiation target_session_attrs`)
 
 var postgresModes = map[tlsMode]string{
 	tlsDisable:    "disable",
@@ -36,6 +40,9 @@ func postgresConnector(u dburl.URL, params *parameters, tls tlsRequest) (driver.
 	query := url.Values{"default_query_exec_mode": {"cache_describe"}} // This mode also works behind PgBouncer.
 	for _, name := range pgxParameters {
 		for _, p := range params.takeAll(name) {
+			if slices.Contains(pgxChoices, name) {
+				p.value = strings.ToLower(p.value)
+			}
 			query.Set(name, p.value)
 		}
 	}
@@ -45,10 +52,11 @@ func postgresConnector(u dburl.URL, params *parameters, tls tlsRequest) (driver.
 	takeServerSettings(params, query)
 	takeSchema(params, query)
 	setSocket(query, cmp.Or(params.takeSocket(), query.Get("host"), u.Socket), u.SocketPort)
-	if err := setPostgresTLS(query, tls); err != nil {
+	files, err := setPostgresTLS(query, tls)
+	if err != nil {
 		return nil, err
 	}
-	if params.take("gssencmode").value == "require" && tls.mode < tlsRequire {
+	if fold(params.take("gssencmode").value) == "require" && tls.mode < tlsRequire {
 		return nil, errors.New("the URL's gssencmode asks for GSSAPI encryption, which Rescind lacks; replace it with " +
 			"sslmode=verify-full")
 	}
@@ -67,6 +75,7 @@ func postgresConnector(u dburl.URL, params *parameters, tls tlsRequest) (driver.
 	if err != nil {
 		return nil, fmt.Errorf("the URL has an invalid parameter: %s", withoutURL(err))
 	}
+	files.addTo(&cfg.Config)
 	cfg.ConnectTimeout = cmp.Or(cfg.ConnectTimeout, connectTimeout)
 	return stdlib.GetConnector(*cfg), nil
 }
@@ -104,28 +113,4 @@ func setSocket(query url.Values, socket, port string) {
 	if port != "" {
 		query.Set("port", port)
 	}
-}
-
-func setPostgresTLS(query url.Values, tls tlsRequest) error {
-	// Whoever names a CA wants the server verified, but the default mode would ignore the CA.
-	if tls.mode == tlsUnstated && tls.ca.value != "" && os.Getenv("PGSSLMODE") == "" {
-		tls.mode = tlsVerifyCA
-	}
-	if tls.mode != tlsUnstated {
-		query.Set("sslmode", postgresModes[tls.mode])
-	}
-	for name, file := range map[string]parameter{"sslrootcert": tls.ca, "sslcert": tls.cert, "sslkey": tls.key} {
-		if file.value == "" {
-			continue
-		}
-		query.Set(name, file.value)
-		isClientFile := name != "sslrootcert"
-		if file.value == "system" || (isClientFile && query.Get("sslcertmode") == "disable") {
-			continue
-		}
-		if _, err := file.readFile(); err != nil { // The driver's error would repeat a key that stands in for its path.
-			return err
-		}
-	}
-	return nil
 }

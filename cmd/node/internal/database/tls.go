@@ -22,12 +22,14 @@ const (
 	tlsVerifyFull // The certificate must also name the host.
 )
 
-// tlsModes has the folded names of the modes in libpq, MySQL's client, node-postgres and go-sql-driver.
+// tlsModes has the folded names of the modes in libpq, MySQL's client, MariaDB's JDBC driver, node-postgres and
+// go-sql-driver.
 var tlsModes = map[string]tlsMode{
 	"disable": tlsDisable, "disabled": tlsDisable, "false": tlsDisable, "0": tlsDisable,
 	"allow":  tlsAllow,
 	"prefer": tlsPrefer, "preferred": tlsPrefer,
 	"require": tlsRequire, "required": tlsRequire, "noverify": tlsRequire, "skipverify": tlsRequire,
+	"trust":      tlsRequire,
 	"verifyca":   tlsVerifyCA,
 	"verifyfull": tlsVerifyFull, "verifyidentity": tlsVerifyFull, "true": tlsVerifyFull, "1": tlsVerifyFull,
 }
@@ -80,7 +82,7 @@ func takeTLS(params *parameters, isPostgres, isJDBC bool) (tlsRequest, error) {
 			return r, err
 		}
 		// libpq takes ssl=true for sslmode=require. JDBC and node-postgres verify the server, unless sslmode is given.
-		isOn, _ := strconv.ParseBool(p.value)
+		isOn, _ := p.isOn()
 		if isOn && isPostgres && (hasMode || !isJDBC) {
 			mode = tlsRequire
 			r.isAmbiguous = !hasMode
@@ -124,7 +126,7 @@ func modeOfSSL(p parameter) (tlsMode, error) {
 // takeSSLAccept reads Prisma's parameter.
 func (r *tlsRequest) takeSSLAccept(params *parameters, isPostgres bool) error {
 	for _, p := range params.takeAll("sslaccept") {
-		switch p.value {
+		switch strings.ToLower(p.value) {
 		case "strict":
 			r.ask(p, tlsVerifyFull)
 		case "accept_invalid_certs":
@@ -182,7 +184,7 @@ func (r *tlsRequest) takeSwitches(params *parameters) error {
 }
 
 func (p parameter) isOn() (bool, error) {
-	isOn, err := strconv.ParseBool(p.value)
+	isOn, err := strconv.ParseBool(strings.ToLower(p.value))
 	if err != nil {
 		return false, fmt.Errorf("the URL's %s must be true or false", p.name)
 	}

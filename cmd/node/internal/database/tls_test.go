@@ -47,6 +47,14 @@ var tlsCases = []struct {
 	{query: "sslmode=require&sslrootcert=OTHER"},
 	{query: "sslrootcert=OTHER"},
 	{query: "sslmode=verify-full&sslrootcert=CA&sslcert=CERT&sslkey=KEY", right: encrypted},
+	{query: "sslmode=verify-full&sslrootcert=CA.utf16&sslcert=CERT.utf16&sslkey=KEY.utf16", right: encrypted},
+	{query: "sslmode=verify-ca&sslrootcert=CA.marked", right: encrypted, misnamed: encrypted},
+	{query: "sslmode=require&sslrootcert=OTHER.marked"},
+	{query: "sslMode=trust", right: encrypted, misnamed: encrypted},
+	{query: "sslaccept=STRICT"},
+	{kind: sqltest.Postgres, query: "sslmode=require&sslrootcert=CA", right: encrypted, misnamed: encrypted},
+	{kind: sqltest.Postgres, query: "sslmode=prefer&sslrootcert=OTHER", withoutTLS: plain, right: encrypted,
+		misnamed: encrypted},
 	{kind: sqltest.Postgres, query: "ssl=true", right: encrypted, misnamed: encrypted},
 	{kind: sqltest.MariaDB, query: "ssl=true"},
 	{kind: sqltest.MariaDB, query: "allowCleartextPasswords=1", right: encrypted, misnamed: encrypted},
@@ -62,6 +70,8 @@ func TestNoURLWeakensTLS(t *testing.T) {
 		fixtures.WriteServerCertificate(t, certificates, 1)
 		fixtures.WriteClientCertificate(t, certificates, "client")
 		fixtures.WriteServerCertificate(t, others, 2)
+		saveAsWindowsDoes(t, certificates)
+		saveAsWindowsDoes(t, others)
 		files := strings.NewReplacer(
 			"=CA", "="+filepath.Join(certificates, "cert.pem"), "=OTHER", "="+filepath.Join(others, "cert.pem"),
 			"=CERT", "="+filepath.Join(certificates, "client.pem"), "=KEY", "="+filepath.Join(certificates, "client.key"),
@@ -92,6 +102,42 @@ func TestNoURLWeakensTLS(t *testing.T) {
 			wantLastingRefusal(t, secure.URL()+"?tls=false")
 		}
 	})
+}
+
+// saveAsWindowsDoes copies each file of dir to NAME.marked, in UTF-8 with a byte-order mark, and to NAME.utf16.
+func saveAsWindowsDoes(t *testing.T, dir string) {
+	for _, path := range must(filepath.Glob(filepath.Join(dir, "*")))(t) {
+		text := strings.ReplaceAll(string(must(os.ReadFile(path))(t)), "\n", "\r\n")
+		inUTF16 := "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
+		for suffix, saved := range map[string]string{".marked": "\uFEFF" + text, ".utf16": inUTF16} {
+			if err := os.WriteFile(path+suffix, []byte(saved), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+// libpq's variables name the same files, and its mode require verifies the server by such a CA too.
+func TestVariablesNameFilesForTLS(t *testing.T) {
+	certificates, others := t.TempDir(), t.TempDir()
+	fixtures.WriteServerCertificate(t, certificates, 1)
+	fixtures.WriteClientCertificate(t, certificates, "client")
+	fixtures.WriteServerCertificate(t, others, 2)
+	saveAsWindowsDoes(t, certificates)
+	url, _, _ := strings.Cut(startWithTLS(t, sqltest.Postgres, certificates).URL(), "?")
+
+	t.Setenv("PGSSLMODE", "require")
+	t.Setenv("PGSSLCERT", filepath.Join(certificates, "client.pem.utf16"))
+	t.Setenv("PGSSLKEY", filepath.Join(certificates, "client.key.marked"))
+	for ca, want := range map[string]string{
+		filepath.Join(certificates, "cert.pem.marked"): encrypted,
+		filepath.Join(others, "cert.pem"):              refused,
+	} {
+		t.Setenv("PGSSLROOTCERT", ca)
+		if got, err := outcomeOf(t, sqltest.Postgres, url); got != want {
+			t.Errorf("with %s, the connection is %s, want %s: %v", ca, got, want, err)
+		}
+	}
 }
 
 // wantLastingRefusal fails the test if a replica would wait for the URL to work.

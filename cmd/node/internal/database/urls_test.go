@@ -66,6 +66,7 @@ func TestURLsAsToolsWriteThem(t *testing.T) {
 			"postgres://LOGIN@ADDR/NAME?schema=public&connection_limit=5&sslaccept=accept_invalid_certs",
 			"postgres://LOGIN@ADDR/NAME?uselibpqcompat=true&sslmode=prefer",
 			"postgres://LOGIN@ADDR/NAME?ssl=false",
+			"postgres://LOGIN@ADDR/NAME?target_session_attrs=READ-WRITE&channel_binding=Prefer",
 			"postgres://LOGIN@ADDR/NAME?work_mem=8MB&TimeZone=UTC&app.tenant=a&options=-c%20jit%3Doff",
 			"postgres://LOGIN@ADDR,ADDR/NAME?target_session_attrs=read-write",
 			"jdbc:postgresql://ADDR/NAME" + asJDBC + "&ApplicationName=shop&prepareThreshold=0",
@@ -103,6 +104,19 @@ func TestURLsAsToolsWriteThem(t *testing.T) {
 	})
 }
 
+func TestPlusInAParameterOfPostgres(t *testing.T) {
+	t.Parallel()
+	complete := fill(t, sqltest.New(t, sqltest.Postgres))
+	for prefix, want := range map[string]string{"": "ab+cd", "jdbc:": "ab cd"} {
+		db := must(database.Open(complete(prefix + "postgresql://LOGIN@ADDR/NAME?application_name=ab+cd")))(t)
+		defer db.Close()
+		var got string
+		if err := db.QueryRowContext(t.Context(), "SHOW application_name").Scan(&got); err != nil || got != want {
+			t.Errorf("%spostgresql: the server got %q, want %q: %v", prefix, got, want, err)
+		}
+	}
+}
+
 // Every setting that the server lets a session change is a valid parameter.
 func TestSettingsOfPostgresAreParameters(t *testing.T) {
 	t.Parallel()
@@ -129,6 +143,7 @@ func TestRefusedParametersAreNamed(t *testing.T) {
 		"postgres" + login + "sslmode=require&sslmode=disable":  "turns TLS off",
 		"postgres" + login + "pool=5?sslmode=require":           "separate them with &",
 		"postgres" + login + "gssencmode=require":               "gssencmode asks for GSSAPI",
+		"postgres" + login + "gssencmode=REQUIRE":               "gssencmode asks for GSSAPI",
 		"postgres" + login + "target_session_attrs=standby":     "set it to read-write",
 		"postgres" + login + "channel_binding=maybe":            "channel_binding",
 		"postgres" + login + "sslkey=" + sqltest.Password:       "sslkey must name a readable PEM file",
