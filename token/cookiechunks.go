@@ -4,10 +4,10 @@ package token
 // cookies of the long token in the browser.
 
 import (
-	"encoding/base64"
 	"slices"
 	"strings"
 
+	"rescind/internal/userfile"
 	"rescind/token/internal/strict"
 )
 
@@ -32,16 +32,6 @@ func (c *tokenCookie) dropStaleChunks() {
 	}
 }
 
-// signatureSizes has the bytes of each algorithm's signature, except for RSA, where they depend on the key.
-var signatureSizes = map[string]int{
-	"HS256": 32, "HS384": 48, "HS512": 64, "ES256": 64, "ES384": 96, "ES512": 132, "EdDSA": 64, "Ed25519": 64,
-}
-
-// tagSizes has the bytes of the authentication tag of each content encryption algorithm.
-var tagSizes = map[string]int{
-	"A128GCM": 16, "A192GCM": 16, "A256GCM": 16, "A128CBC-HS256": 16, "A192CBC-HS384": 24, "A256CBC-HS512": 32,
-}
-
 // isComplete reports whether the last part of raw has the length that the header calls for.
 func isComplete(raw string) bool {
 	const mostParts, longestHeader = 5, 2048 // Anybody can make a node parse that header once for each chunk.
@@ -51,14 +41,11 @@ func isComplete(raw string) bool {
 	}
 	decoded, _ := strict.DecodeSegment(parts[0])
 	field := func(name string) string { return strings.Trim(string(strict.FindClaim(decoded, name)), `"`) }
-	endsWith := func(size int) bool {
-		return size > 0 && len(parts[len(parts)-1]) == base64.RawURLEncoding.EncodedLen(size)
+	switch len(parts) {
+	case 3:
+		return userfile.IsWholeEnd(field("alg"), parts[2])
+	case mostParts:
+		return userfile.IsWholeEnd(field("enc"), parts[mostParts-1])
 	}
-	switch {
-	case len(parts) != 3:
-		return len(parts) == mostParts && endsWith(tagSizes[field("enc")])
-	case strings.HasPrefix(field("alg"), "RS"), strings.HasPrefix(field("alg"), "PS"):
-		return slices.ContainsFunc([]int{2048 / 8, 3072 / 8, 4096 / 8, 8192 / 8}, endsWith)
-	}
-	return endsWith(signatureSizes[field("alg")])
+	return false
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/token/internal/strict"
+	"rescind/internal/duration"
 	"rescind/token/jwe"
 )
 
@@ -78,7 +78,7 @@ func checkOneSpelling(t *testing.T, raw string) {
 		t.Fatalf("two identities: %+v, %+v", cl, lax)
 	}
 	for _, m := range []rescind.Millis{cl.exp, cl.iat, cl.nbf, cl.authTime} {
-		if m < 0 || m > strict.MaxNumericDate*1000+999 {
+		if m < 0 || m > duration.MaxUnix*1000+999 {
 			t.Fatalf("time out of range: %d", m)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"rescind/internal/network/admission"
 )
 
 // Remote returns the IP address of r's client. This is the peer's address, unless the peer is in
@@ -42,18 +44,13 @@ func hopAddr(hop string) (netip.Addr, error) {
 	return netip.ParseAddr(hop)
 }
 
-// Network returns the key by which rate limits identify a client: an IPv4 address itself, or the /64 prefix of an
-// IPv6 address, because one host can use that whole prefix.
+// Network is [admission.Network] for a result of Remote, which need not be an address.
 func Network(client string) string {
 	address, err := netip.ParseAddr(client)
-	if err != nil || address.Is4() {
-		return client
-	}
-	prefix, err := address.Prefix(64)
 	if err != nil {
 		return client
 	}
-	return prefix.String()
+	return admission.Network(address).String()
 }
 
 func (ru *Rules) trusts(proxy netip.Addr) bool {

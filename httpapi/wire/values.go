@@ -1,10 +1,6 @@
 package wire
 
 import (
-	"errors"
-	"math"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -75,7 +71,7 @@ func (i *Instant) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	case jsontext.KindString:
 		t, err = parseRFC3339(val)
 	case jsontext.KindNumber:
-		t, err = parseUnix(string(val))
+		t, _ = duration.ParseUnix(string(val)) // The zero time is refused below.
 	default:
 		err = errInstant
 	}
@@ -92,35 +88,6 @@ func (i *Instant) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 func parseRFC3339(val jsontext.Value) (t time.Time, err error) {
 	err = json.Unmarshal(val, &t)
 	return t, err
-}
-
-// maxUnix is the last second of the year 9999, the last one that RFC 3339 can
-// write.
-const maxUnix = 253402300799
-
-var errUnix = errors.New("not a plain number of seconds, or out of range")
-
-// parseUnix reads decimal digits and at most nine more after a point. It does not pass through a float, which would
-// move the instant, and takes no exponent, with which a few bytes could describe a number that takes gigabytes.
-func parseUnix(s string) (time.Time, error) {
-	whole, frac, _ := strings.Cut(s, ".")
-	sec, err := strconv.ParseUint(whole, 10, 63)
-	if err != nil || sec > maxUnix {
-		return time.Time{}, errUnix
-	}
-	if strings.Trim(frac, "0123456789") != "" {
-		return time.Time{}, errUnix
-	}
-	frac = frac[:min(len(frac), 9)]
-	if frac == "" {
-		return time.Unix(int64(sec), 0).UTC(), nil
-	}
-	part, err := strconv.ParseUint(frac, 10, 63)
-	if err != nil {
-		return time.Time{}, errUnix
-	}
-	nsec := int64(part) * int64(math.Pow10(9-len(frac)))
-	return time.Unix(int64(sec), nsec).UTC(), nil
 }
 
 // Lifetime is a duration in a request: a string such as "5m", or a whole number of seconds.

@@ -1,6 +1,6 @@
 // Package duration parses the durations that people write: in settings, flags, requests and forms. The syntax is that
-// of [time.ParseDuration] with one more unit, d, for a day of 24 hours. The package also has [Later], which package
-// time lacks.
+// of [time.ParseDuration] with one more unit, d, for a day of 24 hours. The package also has [Later] and
+// [ParseUnix], which package time lacks.
 package duration
 
 import (

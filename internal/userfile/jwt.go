@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -23,9 +24,26 @@ var (
 	partOfJWT = regexp.MustCompile(`(?s)eyJ[\w-]{8}.*(\.|%2[Ee])`)
 )
 
-// signatureBytes has the algorithms whose signatures have a fixed length (RFC 7518 section 3).
-var signatureBytes = map[string]int{
-	"HS256": 32, "HS384": 48, "HS512": 64, "ES256": 64, "ES384": 96, "ES512": 132, "EdDSA": 64, "Ed25519": 64,
+// endBytes has the possible sizes of a token's last part. That is the signature, by the header's alg (RFC 7518 section
+// 3), or the authentication tag, by its enc (section 5).
+var endBytes = map[string][]int{
+	"HS256": {32}, "HS384": {48}, "HS512": {64},
+	"ES256": {64}, "ES384": {96}, "ES512": {132}, "EdDSA": {64}, "Ed25519": {64},
+	"RS256": rsaBytes, "RS384": rsaBytes, "RS512": rsaBytes, "PS256": rsaBytes, "PS384": rsaBytes, "PS512": rsaBytes,
+
+	"A128GCM": {16}, "A192GCM": {16}, "A256GCM": {16},
+	"A128CBC-HS256": {16}, "A192CBC-HS384": {24}, "A256CBC-HS512": {32},
+}
+
+// rsaBytes are the sizes of keys from 2,048 to 8,192 bits, in steps of 512 bits.
+var rsaBytes = []int{256, 320, 384, 448, 512, 576, 640, 704, 768, 832, 896, 960, 1024}
+
+// IsWholeEnd reports whether part is as long as the last part of a token with this algorithm, which is the header's alg
+// for a signed token, and its enc for an encrypted one.
+func IsWholeEnd(algorithm, part string) bool {
+	return slices.ContainsFunc(endBytes[algorithm], func(size int) bool {
+		return len(part) == base64.RawURLEncoding.EncodedLen(size)
+	})
 }
 
 // Damage returns an error if token, a result of Token, is recognizably a JWT that was copied badly. It judges the form
@@ -45,22 +63,15 @@ func Damage(token string) error {
 			return errClaims
 		}
 	}
-	last := parts[len(parts)-1]
-	size := base64.RawURLEncoding.DecodedLen(len(last))
-	fits := true
-	switch want, fixed := signatureBytes[header.Alg]; {
-	case len(parts) == 5 && header.Enc == "":
-		return errExtraText
-	case len(parts) == 5: // An encrypted token ends with its authentication tag.
-		fits = size == 16 || size == 24 || size == 32
-	case fixed:
-		fits = size == want
-	case strings.HasPrefix(header.Alg, "RS"), strings.HasPrefix(header.Alg, "PS"):
-		fits = size >= 128 && size%64 == 0
-	default:
-		return nil
+
+	algorithm := header.Alg
+	if len(parts) == 5 {
+		if header.Enc == "" {
+			return errExtraText
+		}
+		algorithm = header.Enc
 	}
-	if !fits || len(last) != base64.RawURLEncoding.EncodedLen(size) {
+	if endBytes[algorithm] != nil && !IsWholeEnd(algorithm, parts[len(parts)-1]) {
 		return errCutOff
 	}
 	return nil

@@ -2,10 +2,10 @@ package signing
 
 import (
 	"crypto"
-	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 
+	"github.com/go-jose/go-jose/v4"
 	"github.com/go-json-experiment/json"
 
 	"rescind"
@@ -61,24 +61,13 @@ func newKey(signer crypto.Signer) (*Key, error) {
 		return nil, fmt.Errorf("signing: %w", err)
 	}
 	k.form.Algorithm, k.form.Use = k.algorithm, jwks.UseSignature
-	k.kid, err = thumbprint(k.form)
-	return k, err
-}
 
-// thumbprint computes the RFC 7638 thumbprint, a hash of the required members in lexical order without white space.
-func thumbprint(m jwks.JWK) (string, error) {
-	required := map[string]string{"kty": m.Type}
-	for name, value := range map[string]string{"crv": m.Curve, "x": m.X, "y": m.Y, "n": m.N, "e": m.E} {
-		if value != "" {
-			required[name] = value
-		}
-	}
-	b, err := json.Marshal(required, json.Deterministic(true))
+	thumbprint, err := (&jose.JSONWebKey{Key: k.public}).Thumbprint(crypto.SHA256)
 	if err != nil {
-		return "", fmt.Errorf("signing: naming a key: %w", err)
+		return nil, fmt.Errorf("signing: naming a key: %w", err)
 	}
-	sum := sha256.Sum256(b)
-	return base64.RawURLEncoding.EncodeToString(sum[:]), nil
+	k.kid = base64.RawURLEncoding.EncodeToString(thumbprint)
+	return k, nil
 }
 
 func (k *Key) jwk(private bool) (jwks.JWK, error) {

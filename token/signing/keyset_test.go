@@ -4,6 +4,8 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -59,9 +61,21 @@ func TestPublishedKeysArePublic(t *testing.T) {
 
 // A key that is loaded again must keep its name without storing it.
 func TestThumbprintIsTheKeyID(t *testing.T) {
-	a, b := must(newKey(testECKey())), must(newKey(testECKey()))
-	if a.kid != b.kid || len(a.kid) != 43 {
-		t.Errorf("kids %q and %q", a.kid, b.kid)
+	keys := []*Key{must(generateKey(RS256, 0)), must(generateKey(EdDSA, 0))}
+	for scalar := range byte(255) { // Some of these have a coordinate that starts with a zero byte.
+		private := must(ecdsa.ParseRawPrivateKey(elliptic.P256(), append(make([]byte, 31), scalar+1)))
+		keys = append(keys, must(newKey(private)))
+	}
+	for _, k := range keys {
+		members := map[string]string{ // RFC 7638 section 3.2
+			RS256: fmt.Sprintf(`{"e":%q,"kty":"RSA","n":%q}`, k.form.E, k.form.N),
+			EdDSA: fmt.Sprintf(`{"crv":"Ed25519","kty":"OKP","x":%q}`, k.form.X),
+			ES256: fmt.Sprintf(`{"crv":"P-256","kty":"EC","x":%q,"y":%q}`, k.form.X, k.form.Y),
+		}[k.algorithm]
+		sum := sha256.Sum256([]byte(members))
+		if want := base64.RawURLEncoding.EncodeToString(sum[:]); k.kid != want {
+			t.Errorf("the kid of %s is %s, want %s", members, k.kid, want)
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
+	"rescind/internal/duration"
 )
 
 func readDate(text string) (rescind.Millis, error) {
@@ -17,7 +18,7 @@ func readDate(text string) (rescind.Millis, error) {
 
 func TestNumericDatesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := rescind.Millis(rapid.Int64Range(0, MaxNumericDate*1000).Draw(t, "millis"))
+		m := rescind.Millis(rapid.Int64Range(0, duration.MaxUnix*1000).Draw(t, "millis"))
 		got, err := readDate(string(NumericDate(m)))
 		if err != nil || got != m {
 			t.Fatalf("%s read as %d, %v", NumericDate(m), got, err)
@@ -33,7 +34,7 @@ func TestNumericDateRoundsDown(t *testing.T) {
 		exact.Mul(exact, big.NewRat(1000, 1))
 		want := new(big.Int).Quo(exact.Num(), exact.Denom())
 		got, err := readDate(text)
-		if want.Cmp(big.NewInt(MaxNumericDate*1000+999)) > 0 {
+		if want.Cmp(big.NewInt(duration.MaxUnix*1000+999)) > 0 {
 			if err == nil {
 				t.Fatalf("%s was accepted", text)
 			}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	_ "time/tzdata" // The container image has no time zones of its own.
+
+	"rescind/internal/duration"
 )
 
 // timeKind is the member of a revocation that a time is for.
@@ -81,14 +83,13 @@ const firstUnix = 1_000_000_000
 // parseUnix reads Unix seconds, milliseconds, microseconds or nanoseconds. Until the year 2286, the number of digits
 // tells them apart.
 func parseUnix(whole, fraction string) (time.Time, error) {
-	if whole == "253402300799" { // the end of the year 9999
-		return time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), nil
+	if whole == strconv.FormatInt(duration.MaxUnix, 10) {
+		return time.Unix(duration.MaxUnix, 0).UTC(), nil
 	}
 	switch len(whole) {
 	case 10, 13, 16, 19:
-		seconds, _ := strconv.ParseInt(whole[:10], 10, 64)
-		nanos, _ := strconv.ParseInt((whole[10:] + fraction + "000000000")[:9], 10, 64)
-		return time.Unix(seconds, nanos), nil
+		t, _ := duration.ParseUnix(whole[:10] + "." + whole[10:] + fraction) // Ten digits are always in range.
+		return t, nil
 	}
 	return time.Time{}, errors.New("is a number, but not a Unix time in seconds or milliseconds such as 1798711200; " +
 		"convert a time to live or a spreadsheet's day number to a date such as " + exampleTime)
