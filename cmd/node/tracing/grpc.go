@@ -9,11 +9,18 @@ import (
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
+	rpc "google.golang.org/genproto/googleapis/rpc/code"
 	"google.golang.org/grpc"
 	grpccodes "google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 )
+
+// serverErrors are the codes that mark a server's span as failed, by OpenTelemetry's conventions for gRPC.
+var serverErrors = []grpccodes.Code{
+	grpccodes.Unknown, grpccodes.DeadlineExceeded, grpccodes.Unimplemented, grpccodes.Internal, grpccodes.Unavailable,
+	grpccodes.DataLoss,
+}
 
 // ServerOptions returns what a gRPC server needs for a span around each call that is
 // no stream.
@@ -33,11 +40,11 @@ func (t *Tracer) call(ctx context.Context, req any, info *grpc.UnaryServerInfo, 
 	defer span.End()
 	resp, err := next(ctx, req)
 	code := status.Code(err)
-	span.SetAttributes(attribute.String("rpc.response.status_code", code.String()))
+	span.SetAttributes(attribute.String("rpc.response.status_code", rpc.Code(code).String())) // as DEADLINE_EXCEEDED
 	if checked, ok := resp.(*auth.CheckResponse); ok && err == nil {
 		span.SetAttributes(attribute.Int("rescind.answer", answerOf(checked)))
 	}
-	if code == grpccodes.Internal || code == grpccodes.Unknown {
+	if slices.Contains(serverErrors, code) {
 		span.SetStatus(codes.Error, "")
 	}
 	return resp, err

@@ -140,7 +140,9 @@ func TestSpanOfACall(t *testing.T) {
 	}{
 		{denied, nil, "rpc.response.status_code=OK rescind.answer=401", codes.Unset},
 		{&auth.CheckResponse{}, nil, "rpc.response.status_code=OK rescind.answer=200", codes.Unset},
-		{nil, status.Error(grpccodes.Internal, secret), "rpc.response.status_code=Internal", codes.Error},
+		{nil, status.Error(grpccodes.Internal, secret), "rpc.response.status_code=INTERNAL", codes.Error},
+		{nil, status.Error(grpccodes.DeadlineExceeded, secret), "rpc.response.status_code=DEADLINE_EXCEEDED", codes.Error},
+		{nil, status.Error(grpccodes.Canceled, secret), "rpc.response.status_code=CANCELLED", codes.Unset},
 	} {
 		tracer, spans := recorded(t)
 		md := metadata.Pairs("traceparent", parent, "authorization", "Bearer "+secret)
