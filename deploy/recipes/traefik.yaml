@@ -1,7 +1,6 @@
 # Traefik (3.7.12 or later) asks Rescind before it forwards a request (ForwardAuth). This is the
-# dynamic configuration, and it needs traefik-static.yaml. Change the addresses. Every request is
-# checked, except logouts and CORS preflights. A router that you add needs the middlewares of the
-# router "api".
+# dynamic configuration, and it needs traefik-static.yaml. Change the addresses. Only checked
+# requests reach the backend. A router that you add needs the middlewares of the router "api".
 http:
   middlewares:
     rescind:
@@ -13,8 +12,8 @@ http:
         authResponseHeadersRegex: ^X-Auth-
         trustForwardHeader: false
         maxResponseBodySize: 65536
-    # Every unchecked router needs this middleware. Otherwise Traefik forwards the identity headers
-    # that the client sent. Add each further header in forward-claims.
+    # If you add an unchecked router, give it this middleware. Otherwise Traefik forwards the identity
+    # headers that the client sent. Add each further header in forward-claims.
     without-identity:
       headers:
         customRequestHeaders:
@@ -24,6 +23,14 @@ http:
           X-Auth-Token-Id: ""
           X-Auth-Scope: ""
           X-Auth-Roles: ""
+    # This admits every origin, so only the router "preflight", which lists yours, may use it.
+    answer-preflight:
+      headers:
+        accessControlAllowOriginListRegex: ["."]
+        accessControlAllowCredentials: true
+        accessControlAllowMethods: [GET, POST, PUT, PATCH, DELETE]
+        accessControlAllowHeaders: [Authorization, Content-Type, DPoP, Rescind-Version, Rescind-Max-Staleness]
+        accessControlMaxAge: 600
     # WebSocket is the only upgrade allowed. With h2c, a client would get a connection to the
     # backend on which no request is checked. Both middlewares also replace Connection, because
     # Traefik removes every header that it names, even an identity header.
@@ -57,13 +64,14 @@ http:
       priority: 2
       middlewares: [upgrade, rescind]
       service: api
-    # Exception: a CORS preflight has no token. It goes to the backend without an identity.
+    # A CORS preflight has no token, so Traefik answers it for the origins that are listed here.
+    # Join several with ||. Traefik checks all other OPTIONS requests.
     preflight:
       entryPoints: [web]
-      rule: Method(`OPTIONS`) && HeaderRegexp(`Origin`, `.`) && HeaderRegexp(`Access-Control-Request-Method`, `.`)
+      rule: Method(`OPTIONS`) && (Header(`Origin`, `https://app.example`)) && HeaderRegexp(`Access-Control-Request-Method`, `.`)
       priority: 3
-      middlewares: [no-upgrade, without-identity]
-      service: api
+      middlewares: [answer-preflight]
+      service: noop@internal
     # Exception: users log out with their own token, which Rescind verifies. OPTIONS is for the
     # preflight of a logout. Keep the sanitizePath option on, so that Rescind receives the path that
     # matched.

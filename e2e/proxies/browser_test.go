@@ -19,27 +19,7 @@ const page = "https://app.example" // an origin that the nodes know
 // browsers: what the pages of another origin do.
 func browsers(t *testing.T, url string) {
 	raw := mint(t, "browser")
-	var got seen
-	resp := ask(
-		t,
-		"OPTIONS",
-		url+"/x",
-		"",
-		"",
-		"Origin",
-		page,
-		"Access-Control-Request-Method",
-		"PUT",
-		"X-Auth-Subject",
-		"root",
-	)
-	if err := json.NewDecoder(resp.Body).Decode(&got); err != nil || resp.StatusCode != 200 || got.Method != "OPTIONS" {
-		t.Errorf("a preflight is answered by %d: %+v, %v", resp.StatusCode, got, err)
-	}
-	if name := got.Header.Get("X-Auth-Subject"); name != "" {
-		t.Errorf("a preflight passes with the identity %q", name)
-	}
-	resp = ask(t, "OPTIONS", url+"/v1/session", "", "", "Origin", page, "Access-Control-Request-Method", "DELETE")
+	resp := ask(t, "OPTIONS", url+"/v1/session", "", "", "Origin", page, "Access-Control-Request-Method", "DELETE")
 	if resp.StatusCode != 204 || resp.Header.Get("Access-Control-Allow-Origin") != page {
 		t.Errorf("the preflight of a logout is answered by %d, for %q",
 			resp.StatusCode, resp.Header.Get("Access-Control-Allow-Origin"))

@@ -20,6 +20,7 @@ const (
 func reporter(t *testing.T, place string, checkStatus int) string {
 	return strings.TrimPrefix(serveHandler(t, func(w http.ResponseWriter, r *http.Request) {
 		if place == atNode && strings.HasPrefix(r.RequestURI, "/v1/check?require_aud=api") {
+			w.Header().Set("WWW-Authenticate", "Bearer") // HAProxy's script needs it for a 401.
 			w.WriteHeader(checkStatus)
 			return
 		}
@@ -70,14 +71,49 @@ func TestOnlyNamedExceptionsSkipTheCheck(t *testing.T) {
 				"DELETE /v1/sessions/other", "DELETE /v1/session/", "DELETE /v1/sessionsx", "DELETE /x/v1/session",
 				"DELETE /V1/SESSION", "DELETE /v1/session;x", "DELETE /v1/session/../../x", "DELETE /x?/v1/session",
 				"OPTIONS /", "OPTIONS /" + origin, "OPTIONS /" + method, "OPTIONS /\r\nOrigin:" + method,
-				"GET /" + origin + method, "GET /metrics",
+				"GET /" + origin + method, "GET /metrics", "OPTIONS /" + origin + method,
+				"OPTIONS /\r\nOrigin: https://evil.example" + method,
+				"OPTIONS /" + origin + method + "\r\nConnection: Upgrade\r\nUpgrade: websocket",
 			} {
 				expect(request, atProxy)
 			}
 			expect("OPTIONS /v1/session", atProxy, atNode)
-			const websocket = "\r\nConnection: Upgrade\r\nUpgrade: websocket"
-			if _, upgrade := send("OPTIONS /" + origin + method + websocket); upgrade != "" {
-				t.Errorf("a preflight asks the backend for an unchecked upgrade to %s", upgrade)
+		})
+	}
+}
+
+// TestProxiesAnswerPreflightsOfListedOrigins refuses every check, so 401 shows that the proxy has checked a request.
+func TestProxiesAnswerPreflightsOfListedOrigins(t *testing.T) {
+	t.Parallel()
+	for _, p := range proxies {
+		t.Run(p.name, func(t *testing.T) {
+			t.Parallel()
+			backend := serveHandler(t, func(_ http.ResponseWriter, r *http.Request) {
+				t.Errorf("the backend gets %s %s", r.Method, r.RequestURI)
+			})
+			node := reporter(t, atNode, http.StatusUnauthorized)
+			front := p.start(t, backend, [2]string{node, node})
+			preflight := func(origin string) *http.Response {
+				return ask(t, "OPTIONS", front+"/x", "", "a body", "Origin", origin, "Access-Control-Request-Method", "PUT")
+			}
+
+			answer := preflight(page)
+			if answer.StatusCode != http.StatusOK && answer.StatusCode != http.StatusNoContent {
+				t.Errorf("a listed origin gets %s", answer.Status)
+			}
+			for name, want := range map[string]string{
+				"Origin": page, "Credentials": "true", "Methods": "PUT", "Headers": "Authorization",
+			} {
+				if got := answer.Header.Values("Access-Control-Allow-" + name); len(got) != 1 || !strings.Contains(got[0], want) {
+					t.Errorf("Access-Control-Allow-%s is %q, want %s in it", name, got, want)
+				}
+			}
+
+			for _, origin := range []string{"https://evil.example", page + ".evil.example", "http://app.example", "null"} {
+				answer := preflight(origin)
+				if answer.StatusCode != http.StatusUnauthorized || answer.Header.Get("Access-Control-Allow-Origin") != "" {
+					t.Errorf("%s gets %s with %v, want 401 without CORS", origin, answer.Status, answer.Header)
+				}
 			}
 		})
 	}

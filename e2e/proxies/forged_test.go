@@ -42,8 +42,7 @@ func forgeries() (names []string) {
 	)
 }
 
-// forged sends each of them through a proxy, beside a valid token and as a preflight,
-// which has none, and says which arrive.
+// forged sends each of them through a proxy, beside a valid token, and says which arrive.
 func forged(t *testing.T, p proxy, s *setup) (arrived []string, sent int) {
 	t.Helper()
 	backend, err := net.Listen("tcp", "127.0.0.1:0")
@@ -55,17 +54,13 @@ func forged(t *testing.T, p proxy, s *setup) (arrived []string, sent int) {
 	addr := strings.TrimPrefix(p.start(t, "http://"+backend.Addr().String(), s.addrs()), "http://")
 	bearer := "GET / HTTP/1.1\r\nAuthorization: Bearer " + mint(t, "forger")
 	passed := 0
-	for _, request := range []string{
-		bearer, "OPTIONS / HTTP/1.1\r\nOrigin: " + page + "\r\nAccess-Control-Request-Method: GET",
-	} {
-		for _, name := range forgeries() {
-			status, names := raw(t, addr, request+"\r\n"+name+": root")
-			if sent++; status == 200 {
-				passed++
-			}
-			if slices.ContainsFunc(names, isForged) {
-				arrived = append(arrived, fmt.Sprintf("%q", name))
-			}
+	for _, name := range forgeries() {
+		status, names := raw(t, addr, bearer+"\r\n"+name+": root")
+		if sent++; status == 200 {
+			passed++
+		}
+		if slices.ContainsFunc(names, isForged) {
+			arrived = append(arrived, fmt.Sprintf("%q", name))
 		}
 	}
 	if passed < sent/2 {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// BenchmarkCheck measures what asking a node adds to a request, behind each proxy: requests
-// with a token and preflights, about which no node is asked, take turns over one connection.
+// BenchmarkCheck measures what asking a node adds to a request, behind each proxy. Requests with a token take turns
+// over one connection with the preflight of a logout, which the proxy forwards without a check.
 func BenchmarkCheck(b *testing.B) {
 	for _, p := range proxies {
 		b.Run(p.name, func(b *testing.B) {
@@ -17,7 +17,7 @@ func BenchmarkCheck(b *testing.B) {
 			s.meet(b)
 			url := p.start(b, s.backend.URL, s.addrs())
 			checked := request(b, "GET", url, "Authorization", "Bearer "+mint(b, "a"))
-			unchecked := request(b, "OPTIONS", url, "Access-Control-Request-Method", "GET")
+			unchecked := request(b, "OPTIONS", url+"/v1/session", "Access-Control-Request-Method", "GET")
 			unchecked.Header.Set("Origin", page)
 			for range 50 { // connections are made, and the token is remembered
 				answer(b, checked)
@@ -56,7 +56,7 @@ func request(b *testing.B, method, url, header, value string) *http.Request {
 	return req
 }
 
-// answer returns how long the answer took, which must be 200.
+// answer returns how long the answer took, which must be a success.
 func answer(b *testing.B, req *http.Request) time.Duration {
 	b.Helper()
 	began := time.Now()
@@ -65,7 +65,7 @@ func answer(b *testing.B, req *http.Request) time.Duration {
 		b.Fatal(err)
 	}
 	defer resp.Body.Close()
-	if _, err := io.Copy(io.Discard, resp.Body); err != nil || resp.StatusCode != http.StatusOK {
+	if _, err := io.Copy(io.Discard, resp.Body); err != nil || resp.StatusCode >= 300 {
 		b.Fatalf("%s is answered by %d, %v", req.Method, resp.StatusCode, err)
 	}
 	return time.Since(began)

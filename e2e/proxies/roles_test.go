@@ -27,14 +27,6 @@ func TestClientsCannotForgeRoles(t *testing.T) {
 					t.Errorf("the token has the roles %q, and the backend gets %q", roles, got)
 				}
 			}
-
-			if p.args == nil {
-				return // The gateways answer a preflight themselves.
-			}
-			preflight := []string{"X-Auth-Roles", "admin", "Origin", page, "Access-Control-Request-Method", "GET"}
-			if got := rolesAtBackend(t, ask(t, "OPTIONS", front, "", "", preflight...)); got != "" {
-				t.Errorf("with a preflight, the backend gets the roles %q", got)
-			}
 		})
 	}
 }
