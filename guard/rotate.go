@@ -27,8 +27,7 @@ const (
 )
 
 // Rotate checks a refresh token as CheckRefresh does, and also retires it. The session continues: give the successor
-// the same sid and auth_time, a new jti, and the current time in iat. With Config.Issuer.AuthTime, a refresh then
-// cannot outrun LogoutUser.
+// the same sid and auth_time, a new jti, and the current time in iat. A refresh then cannot outrun LogoutUser.
 //
 // A repeat within 10 seconds of the first use passes, at any replica; see also Config.RetryUntilUsed. A later repeat
 // suggests a stolen token, and so does a token that is over half a minute older than the session's newest used one.

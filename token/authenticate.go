@@ -159,7 +159,6 @@ func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verifie
 			Issuer:    t.Issuer, // not cl.iss, which may be an alias or absent
 			ID:        cl.jti,
 			KeyID:     cmp.Or(key.KeyID, h.kid),
-			IssuedAt:  cl.issued,
 			ExpiresAt: cl.exp,
 		},
 		Type:      cl.typ,
@@ -179,10 +178,8 @@ func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verifie
 	if v.Token.ID == "" {
 		v.Token.ID = c.derivedID()
 	}
-	if begun := max(cl.authTime, cl.sessionIssued); t.AuthTime && cl.authTime != 0 {
-		v.Token.IssuedAt = min(cl.issued, begun)
-	}
-	v.Token.IssuedAt = t.latest(v.Token.IssuedAt)
+	v.Token.IssuedAt = t.latest(cl.issued)
+	v.dateByAuthTime(&cl, t)
 	v.dateByLogin(&cl)
 	v.status = cl.status.StatusReference
 	if slices.Contains(t.PublishedLists, v.status.URI) {

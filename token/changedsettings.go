@@ -63,7 +63,7 @@ var namingSettings = []namingSetting{
 	{"issuer-aliases", anyScope, func(t *trusted) []string { return t.IssuerAliases }},
 	{allowNoIss, anyScope, func(t *trusted) []string { return valueIfSet(t.AllowNoIss) }},
 	{accessLifetime, rescind.ScopeSub, func(t *trusted) []string { return valueIfSet(t.AccessLifetime) }},
-	{authTime, rescind.ScopeSub, func(t *trusted) []string { return valueIfSet(t.AuthTime) }},
+	{authTime, rescind.ScopeSub, func(t *trusted) []string { return valueIfSet(!t.IgnoreAuthTime) }},
 }
 
 func valueIfSet[T comparable](value T) []string {
@@ -87,6 +87,8 @@ func (s namingSetting) affects(t *trusted, scopes uint8) bool {
 	case s.name == accessLifetime && !t.seen.datedByExpiry.Load(): // A guard sets it even if all tokens have iat.
 		return false
 	case s.name == authTime && t.Keys != nil: // The issuer is in this process, and always sets it.
+		return false
+	case s.name == authTime && !t.AuthTime && !t.seen.datedByLogin.Load(): // Most tokens have no earlier auth_time.
 		return false
 	}
 	return s.scope == anyScope && scopes != 0 || scopes&(1<<s.scope) != 0

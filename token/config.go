@@ -264,9 +264,16 @@ type TrustedIssuer struct {
 	// [StatusReference.Key].
 	PublishedLists []string `json:"-" yaml:"-"`
 
-	// AuthTime compares revocations with a token's auth_time instead of its iat, if auth_time is present and
-	// earlier. "Log out everywhere" then also ends a session that was refreshed on a node that had not received the
-	// logout yet. Set it only if the issuer makes users authenticate again after a logout.
+	// Revocations are compared with a token's auth_time, if it has one that is earlier than its iat. "Log out everywhere"
+	// then also ends a session that is being refreshed. Only iat is compared with the start time of the list.
+	//
+	// IgnoreAuthTime turns that off, as "auth-time: false" does in a settings file. Set it if a login can keep the old
+	// auth_time, as a silent login with single sign-on does. That login would stay refused after a logout.
+	IgnoreAuthTime bool `json:"-" yaml:"-"`
+
+	// AuthTime states that auth_time counts. A provider's Preset whose tokens have that claim needs either AuthTime or
+	// IgnoreAuthTime. Also set AuthTime for the tokens of package issuer, which can end a user's other sessions. The
+	// logout of a user then takes a second record.
 	AuthTime bool `json:"auth-time" yaml:"auth-time"`
 }
 

@@ -38,9 +38,10 @@ func (c *IssuerClock) observe(a *signedToken, now rescind.Millis) {
 	for old := c.latest.Load(); int64(issued) > old && !c.latest.CompareAndSwap(old, int64(issued)); {
 		old = c.latest.Load()
 	}
-	// Package issuer, which needs AuthTime, dates tokens ahead on purpose after a logout. Treating such a date as a
-	// clock offset would push each logout further ahead than the one before.
-	if offset := a.claims.issued - now; !a.issuer.AuthTime && offset > c.recentOffset(now).Add(-time.Second) {
+	// Package issuer dates tokens ahead on purpose after a logout. Treating such a date as a clock offset would push each
+	// logout further ahead than the one before.
+	isAheadOnPurpose := a.issuer.Keys != nil && a.issuer.AuthTime || a.login != ""
+	if offset := a.claims.issued - now; !isAheadOnPurpose && offset > c.recentOffset(now).Add(-time.Second) {
 		c.offset.Store(int64(offset))
 		c.measuredAt.Store(int64(now))
 	}

@@ -417,7 +417,7 @@ func TestNoChangeOfDatesRevivesATokenInSilence(t *testing.T) {
 		{hour, minutes, map[string]int64{"exp": 3000}, "access-lifetime"},
 		{hour, minutes, map[string]int64{"exp": 3000, "iat": -600}, ""},
 		{
-			token.TrustedIssuer{AuthTime: true}, token.TrustedIssuer{},
+			token.TrustedIssuer{AuthTime: true}, token.TrustedIssuer{IgnoreAuthTime: true},
 			map[string]int64{"exp": 3000, "iat": 2, "auth_time": -600}, "auth-time",
 		},
 	} {

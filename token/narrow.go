@@ -99,7 +99,11 @@ func (v *Verified) ContentID() string {
 func (v *Verified) siblingsID(user string, refresh bool) string {
 	text := "siblings\x00" + v.Token.ID + "\x00" + user
 	if v.hasPlaceholderID() {
-		text += fmt.Sprintf("\x00%d\x00%t", v.Token.IssuedAt, refresh)
+		issued := v.listedAt()
+		if v.issuer.AuthTime { // The stored names of such an issuer have the time of the login.
+			issued = v.Token.IssuedAt
+		}
+		text += fmt.Sprintf("\x00%d\x00%t", issued, refresh)
 	}
 	return names.Derived(text)
 }

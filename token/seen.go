@@ -75,6 +75,7 @@ type seen struct {
 	anonymousRefresh, sessionlessRefresh, refreshWithSession atomic.Bool
 
 	datedByExpiry atomic.Bool // a token had no time of issue, and got one from AccessLifetime or RefreshLifetime
+	datedByLogin  atomic.Bool // a token's auth_time was earlier than its time of issue, and has counted
 }
 
 // noteRefusal remembers a refusal that indicates a wrong setting.
@@ -137,6 +138,9 @@ func (s *seen) noteSigned(a *signedToken) {
 	}
 	if a.claims.iat == 0 && a.claims.issued != 0 && !s.datedByExpiry.Load() {
 		s.datedByExpiry.Store(true)
+	}
+	if a.renewedAt != 0 && !s.datedByLogin.Load() {
+		s.datedByLogin.Store(true)
 	}
 	if t := a.issuer; a.Type == TypeRefresh {
 		if a.Token.Subject == "" && !s.anonymousRefresh.Load() {

@@ -62,6 +62,9 @@ func (c TrustedIssuer) WithPreset() (TrustedIssuer, error) {
 	if err != nil {
 		return c, err
 	}
+	if err := c.checkChoices(p); err != nil {
+		return c, err
+	}
 	c.Preset = ""
 	f, secret := p.Fields, len(c.HS256Secret) > 0 || c.HS256SecretFile != ""
 	if len(c.Algorithms) == 0 && (!c.AllowUnsignedJWE || c.countSources() > 0) {
@@ -92,6 +95,15 @@ func (c TrustedIssuer) WithPreset() (TrustedIssuer, error) {
 	setDefault(&c.AccessLifetime, f.AccessLifetime)
 	setDefault(&c.RefreshWindow, f.RefreshWindow)
 	return c, nil
+}
+
+// checkChoices returns an error if the tokens of p need a setting that has no safe default.
+func (c TrustedIssuer) checkChoices(p preset.Preset) error {
+	if p.HasAuthTime && !c.AuthTime && !c.IgnoreAuthTime && !c.EventsOnly {
+		return fmt.Errorf("the tokens of %s have auth_time, which a silent login keeps; set auth-time to true if users "+
+			"must authenticate again after a logout, or else to false (in Go, AuthTime or IgnoreAuthTime)", p.Title)
+	}
+	return nil
 }
 
 // beside returns c, adjusted for the other entries with which it is configured. An Amazon Cognito pool has two issuer
@@ -150,6 +162,9 @@ func (c TrustedIssuer) validate() error {
 	}
 	if c.IssuedAtPrecision < 0 || c.IssuedAtPrecision > time.Second {
 		return fmt.Errorf("issued-at-precision: %v; use 1s, or leave it out", c.IssuedAtPrecision)
+	}
+	if c.AuthTime && c.IgnoreAuthTime {
+		return errors.New("both AuthTime and IgnoreAuthTime are set; remove one")
 	}
 	if how := []string{"", BoundRefuse, BoundCheck, BoundIgnore}; !slices.Contains(how, c.SenderConstrained) {
 		return errors.New("sender-constrained: use refuse, check or ignore")

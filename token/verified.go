@@ -19,8 +19,8 @@ type Verified struct {
 	// Token holds the values that revocations are matched against. KeyID is the kid of the key that verified the
 	// signature, or the header's kid if that key has none.
 	//
-	// IssuedAt is normally iat. If the issuer has AuthTime, it is auth_time when that is earlier, or the time of
-	// Issuer.LogoutOthers for the session that the call kept. A one-time token that has survived a login under
+	// IssuedAt is normally iat. Unless the issuer has IgnoreAuthTime, it is auth_time when that is earlier, or the time
+	// of Issuer.LogoutOthers for the session that the call kept. A one-time token that has survived a login under
 	// issuer.OnePerSubject counts as issued after that login. For a token of package sessions, it is the time of the
 	// login.
 	Token rescind.Token
@@ -52,6 +52,9 @@ type Verified struct {
 
 	// isRetiredOpaque is set if this stands for a refresh token of package sessions that can never refresh again.
 	isRetiredOpaque bool
+
+	// renewedAt is the token's own time of issue if Token.IssuedAt is its earlier auth_time, else 0.
+	renewedAt rescind.Millis
 
 	// refreshedAt is iat if the token is one of package sessions, else 0.
 	refreshedAt rescind.Millis

@@ -164,11 +164,11 @@ func TestTokensWithoutExpiry(t *testing.T) {
 	wantError(t, err, ErrExpired)
 }
 
-func TestAuthTimeDatesATokenIfTold(t *testing.T) {
+func TestAuthTimeDatesATokenUnlessIgnored(t *testing.T) {
 	early := payload(`"auth_time":1799999000.250`)
 	for _, use := range []bool{false, true} {
 		c := hsIssuer()
-		c.AuthTime = use
+		c.IgnoreAuthTime = !use
 		got, err := newVerifier(t, nil, nil, c).Verify(signHS(hsHeader, early))
 		wantError(t, err, nil)
 		want := rescind.MillisOf(epoch)

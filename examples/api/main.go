@@ -80,7 +80,7 @@ func demoIssuer(jwksFile string) token.TrustedIssuer {
 		Audience:   []string{"demo"},
 		Algorithms: []string{"ES256"},
 		JWKSFile:   jwksFile,
-		AuthTime:   true, // A refresh then cannot outrun "log out everywhere".
+		AuthTime:   true, // Rescind's own tokens need this setting.
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/guard"
-	"rescind/token"
 )
 
 const (
@@ -20,7 +19,7 @@ const (
 
 func guardConfig(secret []byte) guard.Config {
 	return guard.Config{
-		Secret: secret, Lifetime: refreshLifetime, Issuer: token.TrustedIssuer{AuthTime: true},
+		Secret: secret, Lifetime: refreshLifetime,
 		RetryUntilUsed: true, // A phone that has lost the answer to a refresh keeps its session.
 	}
 }

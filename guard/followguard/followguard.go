@@ -43,7 +43,7 @@ import (
 // the address speaks another protocol.
 //
 // cfg.Lifetime may be 0, and the login service's lifetime then applies. The guard also inherits each field of
-// cfg.Issuer that dates tokens or names their client, such as AuthTime, unless cfg sets it. It never inherits keys,
+// cfg.Issuer that dates tokens or names their client, such as ClientClaim, unless cfg sets it. It never inherits keys,
 // algorithms, audiences or issuers. Open fails if cfg names the issuer, the user or the session in such a way that
 // logouts would not apply here. The guard logs a warning for any other difference from the login service. A logout or
 // a ban at this guard fails if the login service would not look it up.

@@ -157,7 +157,7 @@ func standardCases() []vectorCase {
 func timeCases() []vectorCase {
 	const login = standard + `,"auth_time":1799999000`
 	var none settings
-	seconds, authTime := settings{Precision: 1}, settings{AuthTime: true}
+	seconds, authTime := settings{Precision: 1}, settings{AuthTime: new(true)}
 	ada := func(at rescind.Millis) []revokedName { return upTo(at, "sub", "ada") }
 	return []vectorCase{
 		{"issued after the logout", "valid", none, "", standard, ada(issued - 1)},
@@ -169,13 +169,15 @@ func timeCases() []vectorCase {
 		{"precision, the end of the second", "revoked", seconds, "", standard, ada(issued + 999)},
 		{"precision, iat with a fraction", "revoked", seconds, "", `"iat":1800000000.5,"sub":"ada"`, ada(issued + 500)},
 		{"precision, no iat", "revoked", seconds, "", `"sub":"ada"`, ada(loggedIn)},
-		{"auth_time without the setting", "valid", none, "", login, ada(loggedIn)},
+		{"auth_time without the setting", "revoked", none, "", login, ada(loggedIn)},
+		{"auth-time false", "valid", settings{AuthTime: new(false)}, "", login, ada(loggedIn)},
+		{"auth_time in seconds beside 1ms", "valid", settings{Precision: 0.001}, "", login, ada(loggedIn + 998)},
 		{"auth-time", "revoked", authTime, `"typ":"JWT"`, login, ada(loggedIn)},
 		{"auth-time, a later login", "valid", authTime, "", login, ada(loggedIn - 1)},
 		{"auth-time, no auth_time", "valid", authTime, "", standard, ada(loggedIn)},
 		{"auth-time, auth_time 0", "valid", authTime, "", standard + `,"auth_time":0`, ada(loggedIn)},
 		{"auth-time, iat is earlier", "revoked", authTime, "", standard + `,"auth_time":1800000005`, ada(issued)},
-		{"auth-time with precision", "valid", settings{AuthTime: true, Precision: 1}, "", login, ada(loggedIn + 998)},
+		{"auth-time with precision", "valid", settings{AuthTime: new(true), Precision: 1}, "", login, ada(loggedIn + 998)},
 	}
 }
 
@@ -271,8 +273,8 @@ func sessionCases() []vectorCase {
 		only    = login + `,"urn:rescind:client_session":true`
 		renamed = `,"session_id":"s2","uid":"u2","app":"c2"`
 	)
-	own := settings{AuthTime: true}
-	all := settings{AuthTime: true, SessionClaim: "session_id", SubjectClaim: "uid", ClientClaim: "app"}
+	own := settings{AuthTime: new(true)}
+	all := settings{AuthTime: new(true), SessionClaim: "session_id", SubjectClaim: "uid", ClientClaim: "app"}
 	logins := derived("logins\x00ada")
 	atClient := derived("\x00\x00\x00\x00\x00\x00\x00\x03adashop")
 	others := allBut(loggedIn, "ada", "s0")

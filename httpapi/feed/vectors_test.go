@@ -100,7 +100,7 @@ type settings struct {
 	SessionClaim   string   `json:"session_claim,omitempty"`
 	SubjectClaim   string   `json:"subject_claim,omitempty"`
 	ClientClaim    string   `json:"client_claim,omitempty"`
-	AuthTime       bool     `json:"auth_time,omitempty"`
+	AuthTime       *bool    `json:"auth_time,omitempty"`
 	Precision      float64  `json:"issued_at_precision,omitempty"`
 	PublishedLists []string `json:"published_lists,omitempty"`
 
@@ -232,8 +232,9 @@ func verifierOf(t *testing.T, node *engine.Node, jwks []byte, s settings) *token
 		Issuers: []token.TrustedIssuer{{
 			Issuer: s.Issuer, Algorithms: []string{"EdDSA"}, JWKS: jwks,
 			SessionClaim: s.SessionClaim, SubjectClaim: s.SubjectClaim, ClientClaim: s.ClientClaim,
-			AuthTime: s.AuthTime, IssuedAtPrecision: time.Duration(s.Precision * float64(time.Second)),
-			PublishedLists: s.PublishedLists, AllowNoIss: s.AllowNoIss, IssuerAliases: s.IssuerAliases,
+			AuthTime: s.AuthTime != nil && *s.AuthTime, IgnoreAuthTime: s.AuthTime != nil && !*s.AuthTime,
+			IssuedAtPrecision: time.Duration(s.Precision * float64(time.Second)),
+			PublishedLists:    s.PublishedLists, AllowNoIss: s.AllowNoIss, IssuerAliases: s.IssuerAliases,
 			LenientClaims: s.LenientClaims, SubjectPrefixClaim: s.SubjectPrefixClaim, IssuedAtClaim: s.IssuedAtClaim,
 			IssuedAtOffset: time.Duration(s.IssuedAtOffset) * time.Second,
 			AccessLifetime: time.Duration(s.AccessLifetime) * time.Second,

@@ -84,7 +84,7 @@ func TestExactlyTheseSettingsAreInherited(t *testing.T) {
 func TestKeysAreThoseOfASettingsFile(t *testing.T) {
 	for _, s := range slices.Concat(inheritedSettings, nameSettings, kindSettings) {
 		field, _ := reflect.TypeFor[issuer]().FieldByName(s.field)
-		if key := field.Tag.Get("yaml"); key != s.key && s.key != RefreshLifetime {
+		if key := field.Tag.Get("yaml"); key != s.key && key != "-" {
 			t.Errorf("%s has the key %q, not %q", s.field, key, s.key)
 		}
 	}
@@ -97,6 +97,9 @@ func TestDifferencesThatRemain(t *testing.T) {
 	}{
 		"all is inherited":   {parent: issuer{AuthTime: true, IssuedAtOffset: time.Minute}},
 		"the same value":     {own: issuer{AuthTime: true}, parent: issuer{AuthTime: true}},
+		"an ignoring parent": {parent: issuer{IgnoreAuthTime: true}},
+		"a stated default":   {own: issuer{AuthTime: true}},
+		"an own auth-time":   {own: issuer{AuthTime: true}, parent: issuer{IgnoreAuthTime: true}, want: "auth-time: false"},
 		"a standard claim":   {own: issuer{SubjectClaim: "sub", IssuedAtClaim: "iat"}},
 		"own leniency":       {own: issuer{LenientClaims: true}},
 		"own requirements":   {own: issuer{RequireClaims: []string{"a"}}, parent: issuer{RequireClaims: []string{"b"}}},
@@ -137,7 +140,7 @@ func TestALaterChangeIsAdoptedAndReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, log := follow(t, issuer{Issuer: "app"})
 		c.SetParent(Texts(issuer{Issuer: "app"}))
-		c.SetParent(Texts(issuer{Issuer: "app", AuthTime: true}))
+		c.SetParent(Texts(issuer{Issuer: "app", IgnoreAuthTime: true}))
 
 		const change = "auth-time) was false, and is now true"
 		if found := strings.Join(c.Differences(), ""); !strings.Contains(found, change) {

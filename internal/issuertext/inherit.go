@@ -17,6 +17,9 @@ const (
 	RefreshLifetime = "refresh-lifetime"
 )
 
+// authTime is the key of two fields, because the setting may be true, false or left out.
+const authTime = "auth-time"
+
 // setting is a field of token.TrustedIssuer.
 type setting struct {
 	key      string // This is the name in a settings file.
@@ -32,7 +35,8 @@ type setting struct {
 // inheritedSettings date tokens or name their client. Keys, algorithms, audiences and issuers must never be listed,
 // because they decide whom a follower trusts.
 var inheritedSettings = []setting{
-	{key: "auth-time", field: "AuthTime"},
+	{key: authTime, field: "AuthTime", isOneWay: true},
+	{key: authTime, field: "IgnoreAuthTime"},
 	{key: "issued-at-claim", field: "IssuedAtClaim", standard: "iat"},
 	{key: "issued-at-offset", field: "IssuedAtOffset"},
 	{key: "issued-at-precision", field: "IssuedAtPrecision"},
@@ -68,6 +72,9 @@ func (s setting) text(issuer token.TrustedIssuer) string {
 
 // name returns what users call the setting.
 func (s setting) name() string {
+	if s.field == "IgnoreAuthTime" {
+		return "guard.Config.Issuer.IgnoreAuthTime (in a settings file, auth-time: false)"
+	}
 	switch s.key {
 	case "subject-claim":
 		return "guard.Config.UserClaim (in a settings file, subject-claim)"
@@ -99,11 +106,12 @@ func (s sides) complete(entry token.TrustedIssuer) token.TrustedIssuer {
 	if i := slices.IndexFunc(s.own, func(own Entry) bool { return own.Issuer == entry.Issuer }); i >= 0 {
 		stated = s.own[i].IsOwn
 	}
+	choseAuthTime := statedAuthTime(entry) != nil
 	for _, inherited := range inheritedSettings {
 		value := inherited.in(&entry)
 		isOwn, isStated := stated[inherited.key]
 		if !isStated {
-			isOwn = !value.IsZero()
+			isOwn = !value.IsZero() || inherited.key == authTime && choseAuthTime
 		}
 		if !isOwn {
 			value.Set(inherited.in(&theirs))

@@ -20,7 +20,7 @@ type claims struct {
 	AllowNoIss  bool     `json:"allow_no_iss,omitempty"`
 	AllowAnyIss bool     `json:"allow_any_iss,omitempty"`
 	AllowNoExp  bool     `json:"allow_no_exp,omitempty"`
-	AuthTime    bool     `json:"auth_time,omitempty"`
+	AuthTime    *bool    `json:"auth_time,omitempty"` // nil is the default, and false is IgnoreAuthTime.
 	EventsOnly  bool     `json:"events_only,omitempty"`
 
 	Subject       string `json:"subject_claim,omitempty"`
@@ -58,7 +58,7 @@ func Texts(issuers ...token.TrustedIssuer) map[string]string {
 			AllowNoIss:  i.AllowNoIss,
 			AllowAnyIss: i.AllowAnyIss,
 			AllowNoExp:  i.AllowNoExp,
-			AuthTime:    i.AuthTime,
+			AuthTime:    statedAuthTime(i),
 			EventsOnly:  i.EventsOnly,
 
 			Subject:       i.SubjectClaim,
@@ -87,6 +87,14 @@ func Texts(issuers ...token.TrustedIssuer) map[string]string {
 	return texts
 }
 
+// statedAuthTime returns the value of auth-time in a settings file, or nil if i leaves it out.
+func statedAuthTime(i token.TrustedIssuer) *bool {
+	if !i.AuthTime && !i.IgnoreAuthTime {
+		return nil
+	}
+	return &i.AuthTime
+}
+
 // Issuer returns the issuer that a text describes. The result has no key.
 func Issuer(name, text string) (token.TrustedIssuer, error) {
 	var c claims
@@ -104,13 +112,14 @@ func HasSecret(text string) bool {
 
 func (c claims) issuer(name string) token.TrustedIssuer {
 	return token.TrustedIssuer{
-		Issuer:        name,
-		IssuerAliases: c.Aliases,
-		AllowNoIss:    c.AllowNoIss,
-		AllowAnyIss:   c.AllowAnyIss,
-		AllowNoExp:    c.AllowNoExp,
-		AuthTime:      c.AuthTime,
-		EventsOnly:    c.EventsOnly,
+		Issuer:         name,
+		IssuerAliases:  c.Aliases,
+		AllowNoIss:     c.AllowNoIss,
+		AllowAnyIss:    c.AllowAnyIss,
+		AllowNoExp:     c.AllowNoExp,
+		AuthTime:       c.AuthTime != nil && *c.AuthTime,
+		IgnoreAuthTime: c.AuthTime != nil && !*c.AuthTime,
+		EventsOnly:     c.EventsOnly,
 
 		SubjectClaim:       c.Subject,
 		SubjectPrefixClaim: c.SubjectPrefix,

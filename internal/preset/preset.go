@@ -55,6 +55,9 @@ type Preset struct {
 	// NamesSession and NamesUser report whether the default token has a session claim and a subject claim.
 	NamesSession, NamesUser bool
 
+	// HasAuthTime reports whether a provider's access tokens have auth_time. An entry must then say whether it counts.
+	HasAuthTime bool
+
 	Refresh Refresh
 
 	// Add is the one claim that makes logouts end more, and where to add it. It is empty if no claim would help.

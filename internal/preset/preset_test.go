@@ -39,6 +39,7 @@ func newSite(t *testing.T, name string) *site {
 	s.clock.Set(time.Date(2030, 1, 2, 3, 4, 5, 6e8, time.UTC))
 	s.node = rescindtest.NewNode(s.clock.Now)
 	s.entry = token.TrustedIssuer{Issuer: row.Issuer, Preset: row.Name, HS256SecretFile: s.sample.KeyFile(t)}
+	s.entry.AuthTime = row.HasAuthTime
 	if s.sample.SecretBytes == 0 {
 		s.entry.JWKSFile, s.entry.HS256SecretFile = s.entry.HS256SecretFile, ""
 	}
@@ -256,6 +257,7 @@ func TestPresetsWorkWithEveryKindOfKey(t *testing.T) {
 			{HS256SecretFile: fixtures.PresetSample{SecretBytes: 64, Base64: true}.KeyFile(t)},
 		} {
 			entry.Issuer, entry.Preset = row.Issuer, row.Name
+			entry.IgnoreAuthTime = row.HasAuthTime
 			verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 				Issuers: []token.TrustedIssuer{entry}, DangerouslyIgnoreRevocations: true,
 			})

@@ -177,6 +177,7 @@ func All() []Preset {
 		Fields:       Fields{RequireClaims: []string{"typ:Bearer or typ:DPoP"}},
 		Marks:        []string{"typ:Bearer", "azp"},
 		Issuer:       "https://HOST/realms/REALM",
+		HasAuthTime:  true,
 		NamesSession: true, NamesUser: true, Refresh: RefreshPrivate,
 		Evidence: readSource,
 	}, {
@@ -190,10 +191,11 @@ func All() []Preset {
 		Evidence: readDocs,
 	}, {
 		Name: "okta", Title: "Okta",
-		Fields:    Fields{SubjectClaim: "uid", ClientClaim: "cid", RequireClaims: []string{"cid"}},
-		Marks:     []string{"ver", "cid"},
-		Issuer:    "https://ORG.okta.com/oauth2/default",
-		NamesUser: true, Refresh: RefreshPrivate,
+		Fields:      Fields{SubjectClaim: "uid", ClientClaim: "cid", RequireClaims: []string{"cid"}},
+		Marks:       []string{"ver", "cid"},
+		Issuer:      "https://ORG.okta.com/oauth2/default",
+		HasAuthTime: true,
+		NamesUser:   true, Refresh: RefreshPrivate,
 		Add:      "a session ID in a token hook, named by `session-claim`",
 		Evidence: readDocs,
 	}, {
@@ -218,6 +220,7 @@ func All() []Preset {
 		},
 		Marks:        []string{"token_use:access"},
 		Issuer:       "https://cognito-idp.REGION.amazonaws.com/POOL",
+		HasAuthTime:  true,
 		NamesSession: true, NamesUser: true, Refresh: RefreshPrivate,
 		Note: "Access tokens have no `aud`: leave `audience` out. Both issuer URLs of the pool count as one issuer, " +
 			"unless each has an entry.",

@@ -49,8 +49,8 @@ func loginOfGuardPage(users Users, writeToken func(http.ResponseWriter, jwt.MapC
 
 func loginOfSessionsPage(users Users, s *sessions.Manager) loginFunc {
 	logIn := func(w http.ResponseWriter, r *http.Request, name, password string) {
-		options := sessions.From(r)          // Behind a proxy, also set options.IP.
-		options.AuthenticatedAt = time.Now() // Take the time first, so that a password change meanwhile ends this login.
+		// Call From first, so that a password change meanwhile ends this login. Behind a proxy, also set options.IP.
+		options := sessions.From(r)
 		user, err := users.Authenticate(r.Context(), name, password)
 		switch {
 		case errors.Is(err, ErrWrongPassword):

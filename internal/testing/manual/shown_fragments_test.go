@@ -29,7 +29,6 @@ func _(ctx context.Context, secret []byte, db *sql.DB) {
 		Secret:   secret,
 		Lifetime: 24 * time.Hour,
 		DB:       db,
-		Issuer:   token.TrustedIssuer{AuthTime: true}, // for the refreshes of step 4
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -137,8 +137,9 @@ var issuerFields = []field[Issuer]{
 		"accepted typ headers of access tokens, such as at+jwt; if unset, at+jwt, JWT and no typ are accepted, but "+
 			"refresh and logout tokens are rejected, and so are ID tokens without allow-id-tokens"),
 	in("auth-time", func(i *Issuer) any { return &i.AuthTime },
-		"set to true to compare revocations with a token's auth_time if that is earlier than its iat, so that a refresh "+
-			"does not escape a logout"),
+		"if unset, revocations are compared with a token's auth_time, so that a refresh does not escape a logout; set to "+
+			"false if a silent login keeps the old auth_time; set to true for Rescind's own tokens, and to confirm the "+
+			"default for a preset that asks"),
 	in("sender-constrained", func(i *Issuer) any { return &i.SenderConstrained },
 		"how to treat sender-constrained tokens (cnf claim): refuse (the default), check (verify the DPoP proof or "+
 			"client certificate) or ignore (accept them as bearer tokens)"),
@@ -234,6 +235,7 @@ type issuerReader struct {
 
 // check completes the algorithms of i and reports what does not fit together.
 func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
+	i.IgnoreAuthTime = slices.Contains(turnedOff(i, n), "auth-time")
 	r.applyPreset(key, i, n)
 	i.TurnedOff = turnedOff(i, n)
 	if line, again := r.lines[i.Issuer]; again && i.Issuer != "" {
