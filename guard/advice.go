@@ -76,7 +76,7 @@ func adviceFor(refusal *token.Error) string {
 	case is(token.ErrLifetime) && strings.Contains(refusal.Advice, "access-lifetime"):
 		return "a token without iat must fit guard.Config.Issuer.AccessLifetime, which defaults to " +
 			"guard.Config.Lifetime; if such tokens have several lifetimes, leave guard.Config.Issuer.AccessLifetime " +
-			"out, set Lifetime to the longest, and add iat to new tokens"
+			`out, set Lifetime to the longest, add iat to new tokens, and list "iat" in guard.Config.AllowMissing`
 	case is(token.ErrLifetime):
 		return "set guard.Config.Lifetime to the longest life of any token, plus any Issuer.RefreshWindow, and give a " +
 			"renewed token a new iat; a token that lacks iat must also fit Issuer.AccessLifetime or Issuer.RefreshLifetime"

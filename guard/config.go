@@ -19,6 +19,7 @@ import (
 
 	"rescind"
 	"rescind/internal/crosssite"
+	"rescind/internal/issuertext"
 	"rescind/internal/recordfmt"
 	"rescind/internal/secret"
 	"rescind/token"
@@ -67,7 +68,7 @@ type Config struct {
 	Issuer token.TrustedIssuer
 
 	// Lifetime is the longest lifetime of any token, refresh tokens included. It is required, and tokens that live
-	// longer are refused. A token without iat is dated as its exp minus its assumed lifetime. That lifetime is
+	// longer are refused. A token that passes without iat is dated as its exp minus its assumed lifetime. That lifetime is
 	// Issuer.AccessLifetime or Issuer.RefreshLifetime if set, and otherwise Lifetime minus Issuer.RefreshWindow.
 	//
 	// A follower that followguard.Open or auto.Open starts may leave Lifetime out, and then has its parent's. With or
@@ -82,6 +83,18 @@ type Config struct {
 
 	// UserClaim is the claim that names the user. Empty means sub.
 	UserClaim string
+
+	// AllowMissing lists the claims that tokens may lack, although a logout can then miss them. Otherwise checks refuse
+	// these tokens with token.ErrNotReady (503), so that clients keep them:
+	//
+	//   - "sub": a token that names no user. A machine's access token needs none, if it has client_id or azp, no sid,
+	//     and no claim such as user_id or email.
+	//   - "iat": an access token without a time of issue, unless Issuer.AccessLifetime dates it.
+	//   - "sid": a refresh token without a session.
+	//
+	// Logouts take such tokens in any case, and so do the methods that take Claims. A follower from followguard.Open or
+	// auto.Open also allows what its parent's guard allows.
+	AllowMissing []string
 
 	// TokenFrom lists where requests carry the token, in order of precedence. Protect refuses a request with a revoked
 	// token in any of these places. The logout handlers end the tokens in all of them, and clear the cookies that
@@ -140,6 +153,12 @@ func (c Config) validate() error {
 
 	if err := crosssite.CheckEntries("Config.TrustedOrigins", c.TrustedOrigins); err != nil {
 		return err
+	}
+	for _, claim := range c.AllowMissing {
+		if !slices.Contains(issuertext.NeededClaims(), claim) {
+			return fmt.Errorf(`the list Config.AllowMissing has %.20q; it takes only "sub", "iat" and "sid", also where `+
+				"your tokens name those claims differently", claim)
+		}
 	}
 	for i, extract := range c.TokenFrom {
 		if extract == nil {
@@ -200,7 +219,13 @@ func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 	}
 
 	// A preset knows only its library's default lifetime, so Config.Lifetime takes precedence.
-	issuer.AccessLifetime = cmp.Or(c.Issuer.AccessLifetime, c.Lifetime-issuer.RefreshWindow)
+	accessLifetime := cmp.Or(c.Issuer.AccessLifetime, c.Lifetime-issuer.RefreshWindow)
+	allowed := c.AllowMissing
+	if isStated := accessLifetime == issuer.AccessLifetime; isStated {
+		allowed = append(slices.Clip(allowed), "iat")
+	}
+	issuer.RefuseMissing = issuertext.NeededClaims(allowed...)
+	issuer.AccessLifetime = accessLifetime
 	issuer.RefreshLifetime = cmp.Or(c.Issuer.RefreshLifetime, c.Lifetime-issuer.RefreshWindow)
 	return issuer, nil
 }

@@ -112,7 +112,6 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 	mismatches := &mismatchLog{
 		log:          log,
 		namesUser:    issuer.SubjectClaim != "",
-		datesAccess:  cfg.Issuer.AccessLifetime != 0,
 		datesRefresh: cfg.Issuer.RefreshLifetime != 0,
 	}
 
@@ -136,6 +135,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 	if err != nil {
 		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{error: err})
 	}
+	mismatches.isOfMachine = hooks.Of(verifier).IsOfMachine
 	first.furtherName = hooks.Of(verifier).FurtherName
 	sharePlaces(verifier, cfg.TokenFrom, cfg.TrustedOrigins)
 	hooks.Of(verifier).WriteError = mismatches.writeError

@@ -59,6 +59,9 @@ func captureLog(t *testing.T) *bytes.Buffer {
 
 func newGuard(t *testing.T, node guard.Node, cfg guard.Config) *guard.Guard {
 	cfg.Secret, cfg.Lifetime = secret, lifetime
+	if cfg.AllowMissing == nil { // Most tests mint only the claims that they are about. See needsAll.
+		cfg.AllowMissing = anyClaims
+	}
 	g := must(guard.New(t.Context(), node, cfg))
 	t.Cleanup(func() { g.Close() })
 	return g

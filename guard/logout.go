@@ -125,9 +125,8 @@ func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 //
 // LogoutUser, Suspend and Reinstate store their record, but return an error if it visibly matches no token:
 //
-//   - The guard has seen users' tokens, and none had Config.UserClaim. A token counts as a machine's, and needs no
-//     user, if it has a claim such as client_id and none such as id or email. If UserClaim is "sub", every
-//     token without sub counts as a machine's.
+//   - The guard has seen users' tokens, and none had Config.UserClaim. Config.AllowMissing says which tokens are
+//     a machine's. If UserClaim is "sub", every token without sub counts as a machine's.
 //   - The user was wrongly formatted, as in 1.234567e+06 or "42\n", and the guard has seen no token with such a user.
 //     An ID like 0x1a2b3c4d5e counts as a printed pointer only if the tokens' users are numbers, UUIDs or email
 //     addresses.

@@ -17,11 +17,8 @@ func TestLogoutsWorkAfterOnlyMachinesWereChecked(t *testing.T) {
 		userClaim string
 	}{
 		"a client":                {machine: claims{"client_id": "billing", "scope": "read"}},
-		"a service's own claim":   {machine: claims{"service": "billing"}},
-		"a grant type":            {machine: claims{"gty": "client-credentials", "scope": "read:users"}},
 		"an authorized party":     {machine: claims{"azp": "billing", "tenant": "acme"}},
 		"Auth0":                   {machine: claims{"sub": "abc@clients", "azp": "abc"}, userClaim: "uid"},
-		"a service as a subject":  {machine: claims{"sub": "billing", "service": "billing"}},
 		"a tenant and a type":     {machine: claims{"client_id": "billing", "tenant_id": 7, "user_type": "machine"}},
 		"beside a user claim":     {machine: claims{"client_id": "billing"}, userClaim: "uid"},
 		"the client as a subject": {machine: claims{"client_id": "billing", "sub": "billing"}, userClaim: "uid"},
@@ -58,21 +55,18 @@ func TestAnExplicitStandardClaimIsBelieved(t *testing.T) {
 
 func TestLogoutsFailIfTokensNameTheirUserInAnUnknownClaim(t *testing.T) {
 	for name, user := range map[string]claims{
-		"jwtUserId":                  {"jwtUserId": 7},
-		"account_id":                 {"account_id": 7},
-		"data.id":                    {"data": claims{"id": 7}},
-		"any other name":             {"kunde": 7},
-		"beside a client":            {"jwtUserId": 7, "client_id": "web"},
-		"beside azp":                 {"account_id": 7, "azp": "web"},
-		"any other ID beside an app": {"kunden_id": 7, "app_id": "web"},
-		"nested beside a client":     {"data": claims{"id": 7}, "client_id": "web"},
+		"jwtUserId":              {"jwtUserId": 7},
+		"account_id":             {"account_id": 7},
+		"data.id":                {"data": claims{"id": 7}},
+		"any other name":         {"kunde": 7},
+		"beside azp":             {"account_id": 7, "azp": "web"},
+		"nested beside a client": {"data": claims{"id": 7}, "client_id": "web"},
 	} {
 		for _, userClaim := range []string{"", "misspelt"} {
 			t.Run(name+"/"+userClaim, func(t *testing.T) {
 				withGuard(t, guard.Config{UserClaim: userClaim}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
 					ctx := t.Context()
 					wantErr(t, errOf(g.Check(ctx, mint(claims{"client_id": "billing", "sub": "billing"}))), nil)
-					wantErr(t, errOf(g.Check(ctx, mint(claims{"gty": "client-credentials", "sub": "1234"}))), nil)
 					wantErr(t, errOf(g.Check(ctx, mint(user))), nil)
 
 					wantText(t, g.LogoutUser(ctx, "7"), "guard.Config.UserClaim")

@@ -20,13 +20,16 @@ type mismatchLog struct {
 	log       *slog.Logger
 	namesUser bool // The application has named the claim with the user.
 
-	// These fields report whether the application has stated the lifetime by which a token without iat is dated. They
-	// are also set at a follower, whose parent has to state it.
-	datesAccess, datesRefresh bool
+	// datesRefresh reports whether the application has stated the lifetime by which a refresh token without iat is dated.
+	// It is also set at a follower, whose parent has to state it.
+	datesRefresh bool
+
+	// isOfMachine is hooks.Verifier.IsOfMachine. It is set before the first check.
+	isOfMachine func(*token.Verified) bool
 
 	logged sync.Map // The keys are the logged messages. No message contains text that a client has chosen.
 
-	// hasSeenUser is set once a token has shown no sign of a machine, and hasSeenSubject once such a token has had a
+	// hasSeenUser is set once a token has not been a machine's, and hasSeenSubject once such a token has had a
 	// subject. The tokens of machines need no user and no session.
 	hasSeenUser, hasSeenSubject atomic.Bool
 
@@ -63,23 +66,16 @@ func (m *mismatchLog) noteRefusal(refusal *token.Error) {
 	}
 }
 
-// noteToken logs what a well-signed access or refresh token lacks. The verifier itself reports a missing user.
+// noteToken logs what a well-signed access or refresh token lacks, unless Config.AllowMissing decides about that.
 func (m *mismatchLog) noteToken(t *token.Inspected, hasIat bool) {
-	const undated = " has no iat, so it is dated as exp minus guard.Config.Lifetime; lowering that can revive " +
-		"logged-out tokens, and raising it can lock users out; if such tokens live for less, " +
-		`new logins are refused after a total restart or "log out everywhere"; add iat, or, ` +
-		"if they all have the same lifetime, state it in "
-
 	isRefresh := t.Type == token.TypeRefresh
-	switch {
-	case hasIat:
-	case isRefresh && !m.datesRefresh:
-		m.warn("a refresh token" + undated + "guard.Config.Issuer.RefreshLifetime")
-	case !isRefresh && !m.datesAccess:
-		m.warn("a token" + undated + "guard.Config.Issuer.AccessLifetime")
+	if isRefresh && !hasIat && !m.datesRefresh {
+		m.warn("a refresh token has no iat, so it is dated as exp minus guard.Config.Lifetime; lowering that can revive " +
+			"logged-out tokens, and raising it can lock users out; if such tokens live for less, " +
+			`new logins are refused after a total restart or "log out everywhere"; add iat, or, ` +
+			"if they all have the same lifetime, state it in guard.Config.Issuer.RefreshLifetime")
 	}
-
-	if t.Token.Session == "" {
+	if !isRefresh && t.Token.Session == "" {
 		m.warn("a token has no session, so its logout leaves the earlier, renewed and refresh tokens of its login " +
 			"valid; give all tokens of a login the same random sid, or set guard.Config.Issuer.SessionClaim " +
 			"(Claims.Session with your own parser)")
@@ -105,7 +101,7 @@ func (m *mismatchLog) noteHolder(t *token.Verified) {
 	hasSubject := t.Token.Subject != ""
 	isFirstUser := !m.hasSeenUser.Load()
 	isFirstSubject := hasSubject && !m.hasSeenSubject.Load()
-	if (!isFirstUser && !isFirstSubject) || isOfMachine(t) {
+	if (!isFirstUser && !isFirstSubject) || m.isOfMachine(t) {
 		return
 	}
 

@@ -69,7 +69,6 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	}
 	g.backend = secret.Hide(&b)
 	if isFollower {
-		g.mismatches.datesAccess = true
 		g.mismatches.datesRefresh = true
 	}
 

@@ -24,6 +24,9 @@ type signedToken struct {
 	// checker answers as the verifier's Checker does, and may remember the token's hashes. It is nil unless cached is set.
 	checker Checker
 
+	// unfit is why checks refuse the token although a logout takes it, or nil.
+	unfit error
+
 	decoded atomic.Pointer[decodedClaims] // set at most once, by cache.keepDecoded
 	noted   atomic.Bool                   // set by noteAccepted
 
@@ -122,6 +125,7 @@ func (v *Verifier) newSignedToken(
 	if signed.Type == TypeRefresh || signed.refreshWindow() > 0 {
 		signed.rotation = signed.sessionRotation(c, &cl)
 	}
+	signed.unfit = signed.missingClaim()
 	v.reviewToken(signed)
 	t.seen.noteSigned(signed)
 	t.seen.noteUser(signed, v.config.Logger)

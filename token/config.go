@@ -176,6 +176,10 @@ type TrustedIssuer struct {
 	// of them is refused with ErrType, whatever else allows it. Use it if only the other tokens have a mark.
 	RefuseClaims []string `json:"refuse-claims" yaml:"refuse-claims"`
 
+	// RefuseMissing lists those of "sub", "iat" and "sid" without which checks refuse a token with ErrNotReady. A guard
+	// derives the list from its Config.AllowMissing, which has the rules.
+	RefuseMissing []string `json:"-" yaml:"-"`
+
 	// AllowIDTokens accepts tokens that look like ID tokens: those with nonce, at_hash or c_hash, and those whose typ
 	// or token_use claim says ID. It also accepts an events claim that is not a security event. Logout tokens,
 	// security events and refresh tokens stay refused. Set Audience too, or the ID tokens of every client pass.

@@ -145,7 +145,7 @@ func (c TrustedIssuer) owned() TrustedIssuer {
 	c.SubjectPrefixClaim = strings.Clone(c.SubjectPrefixClaim)
 	c.IssuedAtClaim = strings.Clone(c.IssuedAtClaim)
 	c.IssuerAliases, c.RequireClaims = owned(c.IssuerAliases), owned(c.RequireClaims)
-	c.RefuseClaims = owned(c.RefuseClaims)
+	c.RefuseClaims, c.RefuseMissing = owned(c.RefuseClaims), owned(c.RefuseMissing)
 	return c
 }
 

@@ -73,6 +73,9 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// HasTimeOfIssue reports whether the token states when it was issued, in iat or in the issuer's IssuedAtClaim.
 	HasTimeOfIssue func(*Verified) bool
 
+	// IsOfMachine reports whether the token names a client, and neither a session nor a user.
+	IsOfMachine func(*Verified) bool
+
 	// FurtherName returns the token's iss if that is neither the name nor an exact alias of the token's entry, and
 	// otherwise "". Checks also look the token up under that name. The function does not parse the token.
 	FurtherName func(*Verified) string

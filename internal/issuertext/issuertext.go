@@ -9,6 +9,7 @@ package issuertext
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"rescind/token"
@@ -42,6 +43,11 @@ type claims struct {
 
 	StatusLists    []string `json:"status_lists,omitempty"`
 	PublishedLists []string `json:"published_lists,omitempty"`
+
+	// Only a guard sets NeedsClaims. The text lists what that guard allows and not what it refuses, because a script that
+	// omits a setting leaves the recorded value in place.
+	NeedsClaims  bool     `json:"needs_claims,omitempty"`
+	AllowMissing []string `json:"allow_missing,omitempty"`
 
 	HasSecret bool `json:"has_secret,omitempty"` // The issuer's tokens have an HMAC.
 }
@@ -80,6 +86,9 @@ func Texts(issuers ...token.TrustedIssuer) map[string]string {
 			StatusLists:    i.StatusLists,
 			PublishedLists: i.PublishedLists,
 
+			NeedsClaims:  i.RefuseMissing != nil,
+			AllowMissing: otherClaims(i.RefuseMissing, i.RefuseMissing != nil),
+
 			HasSecret: len(i.HS256Secret) > 0 || i.HS256SecretFile != "",
 		})
 		texts[i.Issuer] = string(text)
@@ -93,6 +102,20 @@ func statedAuthTime(i token.TrustedIssuer) *bool {
 		return nil
 	}
 	return &i.AuthTime
+}
+
+// NeededClaims returns the claims that guard.Config.AllowMissing may list, apart from those in except.
+func NeededClaims(except ...string) []string {
+	isExcepted := func(claim string) bool { return slices.Contains(except, claim) }
+	return slices.DeleteFunc([]string{"sub", "iat", "sid"}, isExcepted)
+}
+
+// otherClaims turns the allowed claims of a guard into the refused ones, and back.
+func otherClaims(listed []string, isGuard bool) []string {
+	if !isGuard {
+		return nil
+	}
+	return NeededClaims(listed...)
 }
 
 // Issuer returns the issuer that a text describes. The result has no key.
@@ -136,6 +159,7 @@ func (c claims) issuer(name string) token.TrustedIssuer {
 		LenientClaims: c.LenientClaims,
 		RequireClaims: c.RequireClaims,
 		RefuseClaims:  c.RefuseClaims,
+		RefuseMissing: otherClaims(c.AllowMissing, c.NeedsClaims),
 
 		StatusLists:    c.StatusLists,
 		PublishedLists: c.PublishedLists,

@@ -17,7 +17,8 @@ func GuardConfig(db *sql.DB, accessSecret, refreshSecret []byte) guard.Config {
 		Secret:        accessSecret,
 		RefreshSecret: refreshSecret, // It marks the old refresh tokens as such.
 		UserClaim:     "id",
-		Lifetime:      365 * day, // No session lives longer, however active it is.
+		AllowMissing:  []string{"sid"}, // The old refresh tokens have no session.
+		Lifetime:      365 * day,       // No session lives longer, however active it is.
 		Issuer: token.TrustedIssuer{
 			AccessLifetime:  2 * time.Hour, // the life of the old access tokens
 			RefreshLifetime: 7 * day,       // the life of the old refresh tokens
