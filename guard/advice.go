@@ -73,6 +73,8 @@ func adviceFor(refusal *token.Error) string {
 	is := func(target error) bool { return errors.Is(refusal, target) }
 
 	switch {
+	case is(errOptions):
+		return refusal.Advice
 	case is(token.ErrLifetime) && strings.Contains(refusal.Advice, "access-lifetime"):
 		return "a token without iat must fit guard.Config.Issuer.AccessLifetime, which defaults to " +
 			"guard.Config.Lifetime; if such tokens have several lifetimes, leave guard.Config.Issuer.AccessLifetime " +

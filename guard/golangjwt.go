@@ -76,14 +76,21 @@ type alreadyVerified struct{ jwt.SigningMethod }
 func (alreadyVerified) Verify(string, []byte, any) error { return nil }
 
 // verifyToParse is Verifier.Verify with the application's leeway. It blames exp or nbf only if nothing else refuses the
-// token.
+// token. It leaves Config.ParserOptions to golang-jwt, so that the application gets that library's errors.
 func (g *Guard) verifyToParse(raw string) (*token.Verified, error) {
 	verified, err := g.verifier.Verify(raw)
+	if errors.Is(err, errOptions) { // The token has passed all other checks.
+		inspected, err := g.verifier.VerifyIgnoringRevocation(raw, token.Inspection{AllowExpired: true})
+		return (*token.Verified)(inspected), err
+	}
 	if !isUntimely(err) {
 		return verified, err
 	}
 
 	_, again := g.verifier.ParseWithClaims(raw, jwt.MapClaims{})
+	if errors.Is(again, errOptions) {
+		again = err
+	}
 	if refusal, ok := errors.AsType[*token.Error](again); ok && !leewayMayExcuse(refusal) {
 		return nil, refusal
 	}

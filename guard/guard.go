@@ -135,6 +135,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 	if err != nil {
 		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{error: err})
 	}
+	hooks.Of(verifier).Admit = optionsCheck(cfg.ParserOptions)
 	mismatches.isOfMachine = hooks.Of(verifier).IsOfMachine
 	first.furtherName = hooks.Of(verifier).FurtherName
 	sharePlaces(verifier, cfg.TokenFrom, cfg.TrustedOrigins)

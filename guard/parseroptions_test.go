@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"strings"
 	"testing"
@@ -161,4 +162,41 @@ func TestNilParserOptionIsRefused(t *testing.T) {
 	cfg := guard.Config{Secret: secret, Lifetime: lifetime, ParserOptions: []jwt.ParserOption{nil}}
 	_, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg)
 	wantText(t, err, "Config.ParserOptions")
+}
+
+func TestEveryCheckAppliesParserOptions(t *testing.T) {
+	fitting := claims{"sub": "ada", "aud": "web", "iss": "shop", "nbf": 1}
+	for name, c := range map[string]struct {
+		option jwt.ParserOption
+		change claims
+		want   error
+	}{
+		"another audience": {option: jwt.WithAudience("web"), change: claims{"aud": "app"}, want: token.ErrAudience},
+		"no audience":      {option: jwt.WithAudience("web"), change: claims{"aud": nil}, want: token.ErrClaims},
+		"another issuer":   {option: jwt.WithIssuer("shop"), change: claims{"iss": "bank"}, want: token.ErrUnknownIssuer},
+		"another subject":  {option: jwt.WithSubject("ada"), change: claims{"sub": "bob"}, want: token.ErrClaims},
+		"no nbf":           {option: jwt.WithNotBeforeRequired(), change: claims{"nbf": nil}, want: token.ErrClaims},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNode(t, withOptions(c.option), func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
+				time.Sleep(3 * time.Hour)
+				changed := maps.Clone(fitting)
+				maps.Copy(changed, c.change)
+				unfit := mint(changed)
+
+				want(t, call(me(g), "/", mint(fitting)), 200, "ada")
+				want(t, call(me(g), "/", unfit), 401, "")
+				wantErr(t, errOf(g.Check(t.Context(), unfit)), c.want)
+				want(t, call(g.Logout, "/", unfit), 200, "")
+
+				changed["type"], changed["sid"] = "refresh", "phone"
+				wantErr(t, errOf(g.CheckRefresh(t.Context(), mint(changed))), nil)
+			})
+		})
+	}
+
+	onlyHS512 := withOptions(jwt.WithValidMethods([]string{"HS512"}))
+	withNode(t, onlyHS512, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
+		wantErr(t, errOf(g.Check(t.Context(), mint(fitting))), token.ErrAlgorithm)
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/hooks"
 	"rescind/internal/problem"
 	"rescind/token/internal/names"
 	"rescind/token/jwks"
@@ -126,6 +127,9 @@ func (v *Verifier) newSignedToken(
 		signed.rotation = signed.sessionRotation(c, &cl)
 	}
 	signed.unfit = signed.missingClaim()
+	if admit := hooks.Of(v).Admit; admit != nil && signed.unfit == nil && signed.isAccessToken() {
+		signed.unfit = admit(&signed.Verified)
+	}
 	v.reviewToken(signed)
 	t.seen.noteSigned(signed)
 	t.seen.noteUser(signed, v.config.Logger)

@@ -73,6 +73,10 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// HasTimeOfIssue reports whether the token states when it was issued, in iat or in the issuer's IssuedAtClaim.
 	HasTimeOfIssue func(*Verified) bool
 
+	// Admit returns the application's reason to refuse an access token that would otherwise pass, or nil. The result is
+	// cached with the token, and logouts ignore it. The function may be nil.
+	Admit func(*Verified) error
+
 	// IsOfMachine reports whether the token names a client, and neither a session nor a user.
 	IsOfMachine func(*Verified) bool
 
