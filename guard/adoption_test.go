@@ -78,7 +78,7 @@ func TestRefreshKeyPairIsReplaced(t *testing.T) {
 	defer g.Close()
 
 	old := mintWith(jwt.SigningMethodEdDSA, oldRefreshKey, claims{"sub": "ada"})
-	marked := mintWith(jwt.SigningMethodEdDSA, refreshKey, claims{"sub": "ada", "token_type": "refresh"})
+	marked := mintWith(jwt.SigningMethodEdDSA, refreshKey, claims{"sub": "ada", "sid": "a", "token_type": "refresh"})
 	want(t, call(me(g), "/", mintWith(jwt.SigningMethodEdDSA, accessKey, claims{"sub": "ada"})), http.StatusOK, "ada")
 	want(t, call(me(g), "/", old), http.StatusUnauthorized, "")
 	want(t, call(me(g), "/", marked), http.StatusUnauthorized, "")

@@ -88,6 +88,9 @@ func adviceFor(refusal *token.Error) string {
 	case is(token.ErrSignature):
 		return "if you sign with several secrets, set guard.Config.RefreshSecret or OtherSecrets; " + oldRefreshSecret +
 			"; with a key for each user, " + ownParser
+	case is(token.ErrNotReady) && refusal.Check == "audience":
+		return "list this service's aud in guard.Config.Issuer.Audience, or set guard.Config.Issuer.AllowAnyAudience if " +
+			"the tokens for every API may pass"
 	case is(token.ErrAudience):
 		return "if this service is to accept or log out such tokens, list all their audiences in " +
 			"guard.Config.Issuer.Audience, and put token.RequireAudience with its own audience on its routes " +

@@ -182,6 +182,9 @@ func (a application) isToldTheCures(t *testing.T) {
 }
 
 func (a application) worksOnceCured(t *testing.T, newSession func() string) {
+	if newSession() == "" {
+		a.config.AllowMissing = []string{"sid"}
+	}
 	ctx, g := t.Context(), a.open(t, a.config, new(strings.Builder))
 	check := func(c guard.Claims) error { return errOf(g.Check(ctx, c.Raw)) }
 	logout := func(c guard.Claims) error { return g.LogoutToken(ctx, c.Raw) }

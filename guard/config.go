@@ -206,6 +206,10 @@ func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 		}
 	}
 
+	if c.hasSecret() && len(issuer.Audience) == 0 { // Only the application itself has the secret.
+		issuer.AllowAnyAudience = true
+	}
+
 	issuer, err := issuer.WithPreset()
 	if err != nil {
 		return issuer, fmt.Errorf("check Config.Issuer.Preset: %w", err)

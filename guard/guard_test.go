@@ -178,7 +178,7 @@ func TestPublicKeys(t *testing.T) {
 		},
 	}))
 	defer g.Close()
-	ada := claims{"iss": "shop", "sub": "ada", "exp": time.Now().Add(time.Hour).Unix()}
+	ada := claims{"iss": "shop", "sub": "ada", "iat": in(0), "exp": in(time.Hour)}
 	raw := must(jwt.NewWithClaims(jwt.SigningMethodEdDSA, ada).SignedString(key))
 	wantErr(t, errOf(g.Check(t.Context(), raw)), nil)
 	wantErr(t, g.LogoutToken(t.Context(), raw), nil)
@@ -336,10 +336,11 @@ func TestTokensWithoutTheUserClaimAreNoticed(t *testing.T) {
 			t.Errorf("got the error %v, want one that names the claim", err)
 		}
 	})
-	withGuard(t, guard.Config{UserClaim: "user_id"}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+	cfg := guard.Config{UserClaim: "user_id", AllowMissing: []string{"sid"}}
+	withGuard(t, cfg, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
 		wantErr(t, errOf(g.Check(t.Context(), mint(claims{"user_id": 7}))), nil)
 		for range 2 {
-			wantErr(t, errOf(g.CheckRefresh(t.Context(), mint(claims{"uid": 7, "token_type": "refresh"}))), nil)
+			wantErr(t, errOf(g.CheckRefresh(t.Context(), mint(claims{"uid": 7, "token_type": "refresh"}))), token.ErrNotReady)
 		}
 		if n := strings.Count(log.String(), "UserClaim"); n != 1 {
 			t.Errorf("the log names UserClaim %d times, want once: %s", n, log)

@@ -44,7 +44,7 @@ func TestATokenThatIsDatedAheadDelaysEveryUsersLogout(t *testing.T) {
 
 func TestAnEndedTokenSparesNewerTokens(t *testing.T) {
 	for hasAuthTime, ofEarlierLogin := range map[bool]error{false: nil, true: token.ErrRevoked} {
-		cfg := guard.Config{Issuer: token.TrustedIssuer{AuthTime: hasAuthTime}}
+		cfg := guard.Config{Issuer: token.TrustedIssuer{IgnoreAuthTime: !hasAuthTime}}
 		withGuard(t, cfg, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
 			issue := func(session string, loggedIn int64) string {
 				return mint(claims{"sub": "ada", "sid": session, "auth_time": loggedIn})

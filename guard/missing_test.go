@@ -74,7 +74,8 @@ func TestAllowMissingAdmitsOnlyWhatItLists(t *testing.T) {
 	}
 
 	cfg := guard.Config{Secret: secret, Lifetime: lifetime, AllowMissing: []string{"user_id"}}
-	wantText(t, errOf(guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg)), `"sub", "iat" and "sid"`)
+	_, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg)
+	wantText(t, err, `"sub", "iat" and "sid"`)
 }
 
 func TestALogoutTakesAnIncompleteToken(t *testing.T) {

@@ -193,9 +193,7 @@ func TestReplicaShowsItsStartTime(t *testing.T) {
 			t.Errorf("in memory: %v, list start: %v, want %v", st.InMemory, st.ListStart, start)
 		}
 		for _, p := range st.Problems {
-			if p.Name != "issuer-any-audience" {
-				t.Errorf("a healthy replica reports %+v", p)
-			}
+			t.Errorf("a healthy replica reports %+v", p)
 		}
 		metrics := apitest.Scrape(t, r.Rig)
 		apitest.WantLines(t, metrics, fmt.Sprintf("rescind_list_start_timestamp_seconds %g", float64(start.Unix())))

@@ -202,13 +202,19 @@ const newKeyWithin = 10 * time.Minute
 // errKeyExpired refuses a token whose signing key has expired. All genuine tokens of that key have expired by then.
 var errKeyExpired = refuse(ErrUnknownKey, "key", "the key that signed the token has expired")
 
+// errNoAudience has the status 503. The token may be meant for this service, so the client must keep it.
+var errNoAudience = refuseClaim(ErrNotReady, "audience", "aud",
+	"the token has aud, but its issuer has no audience here; set audience, or allow-any-audience",
+	"list this service's aud in the issuer's audience, or set allow-any-audience if the tokens for every API may pass")
+
 // validateClaims checks the claims against the current time, the issuer's settings and the caller's options. It
 // does not check revocations.
 func (v *Verifier) validateClaims(signed *signedToken, opts verifyOptions, now rescind.Millis) error {
 	if err := signed.checkType(opts); err != nil {
 		return err
 	}
-	if !opts.anyAudience && !signed.forAudience(opts.audience) {
+	isForeign := !opts.anyAudience && !signed.forAudience(opts.audience)
+	if isForeign && len(opts.audience)+len(signed.issuer.Audience) > 0 {
 		return refuse(ErrAudience, "audience", "the token is meant for another audience")
 	}
 	if err := v.checkLifetime(signed, opts, now); err != nil {
@@ -228,6 +234,8 @@ func (v *Verifier) validateClaims(signed *signedToken, opts verifyOptions, now r
 		// The issuer's clock is ahead.
 		return refuseClaim(ErrIssuedInFuture, "time", cmp.Or(signed.claims.iatClaim, "iat"),
 			"the token was issued in the future", "")
+	case isForeign:
+		return errNoAudience
 	}
 	return signed.checkBindingPolicy(opts)
 }
@@ -274,14 +282,13 @@ func (signed *signedToken) forAudience(expected []string) bool {
 	if len(expected) == 0 {
 		expected = signed.issuer.Audience
 	}
+	isForIssuer := signed.Type == TypeRefresh && slices.Contains(signed.Audience, signed.Token.Issuer)
 	if len(expected) == 0 {
-		return true
+		return len(signed.Audience) == 0 || signed.issuer.AllowAnyAudience || isForIssuer || signed.Type == TypeOneTime
 	}
 	audience := signed.Audience
 	if signed.Type == TypeOneTime && slices.Contains(audience, names.OneTimeAudience) {
 		audience = signed.claims.sessionAud
 	}
-	return slices.ContainsFunc(audience, func(aud string) bool {
-		return slices.Contains(expected, aud) || signed.Type == TypeRefresh && aud == signed.Token.Issuer
-	})
+	return isForIssuer || slices.ContainsFunc(audience, func(aud string) bool { return slices.Contains(expected, aud) })
 }

@@ -80,9 +80,14 @@ type TrustedIssuer struct {
 	// an iss that is Issuer or equals an alias. See also Verifier.Resolve.
 	IssuerAliases []string `json:"issuer-aliases" yaml:"issuer-aliases"`
 
-	// Audience lists the accepted audiences: the aud claim must contain at least one of them. If it is empty, aud
-	// is not checked.
+	// Audience lists the accepted audiences: the aud claim must contain at least one of them. If it is empty, a token
+	// that has aud is refused with ErrNotReady (RFC 7519 section 4.1.3), unless it is a refresh token for the issuer itself
+	// or a one-time token of package issuer.
 	Audience []string `json:"audience" yaml:"audience"`
+
+	// AllowAnyAudience takes the place of Audience, and accepts every aud. A token for another API then passes the routes
+	// that require no audience, and can log its user out. A guard with an HMAC secret and no Audience sets it.
+	AllowAnyAudience bool `json:"allow-any-audience" yaml:"allow-any-audience"`
 
 	// Algorithms lists the algorithms that the issuer signs with: RS, PS, ES or HS with 256, 384 or 512, or EdDSA.
 	// A Preset or a guard with Config.Secret fills it in. Otherwise it is required, except as described at

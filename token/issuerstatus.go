@@ -12,10 +12,6 @@ import (
 type IssuerStatus struct {
 	Issuer string
 
-	// AnyAudience reports that no audience is configured, so tokens issued for any other service are accepted. It
-	// is false if EventsOnly is true.
-	AnyAudience bool
-
 	// Seen reports whether the Verifier has accepted an access token of the issuer. WithSession and WithSubject report
 	// whether any such token had a session or a subject. Revoking by a claim that no token has revokes nothing.
 	// A token that passes VerifyFresh or VerifyHeld counts once [Verifier.Observe] has seen its request succeed.
@@ -68,8 +64,8 @@ func (v *Verifier) Issuer(name string) (IssuerStatus, bool) {
 
 func (v *Verifier) statusOf(t *trusted) IssuerStatus {
 	status := IssuerStatus{
-		Issuer: t.Issuer, AnyAudience: len(t.Audience) == 0 && !t.EventsOnly,
-		Seen: t.seen.shown(rescind.ScopeIss), WithSession: t.seen.shown(rescind.ScopeSID),
+		Issuer: t.Issuer,
+		Seen:   t.seen.shown(rescind.ScopeIss), WithSession: t.seen.shown(rescind.ScopeSID),
 		WithSubject: t.seen.shown(rescind.ScopeSub), LacksUsers: t.seen.lacksUsers(),
 		EventsOnly: t.EventsOnly, Ahead: t.Clock.Ahead(v.config.Now()),
 		IssuedAtPrecision: t.IssuedAtPrecision,

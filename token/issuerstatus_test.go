@@ -14,7 +14,7 @@ func TestIssuersTellWhatTheirTokensName(t *testing.T) {
 		s, _ = v.Issuer(testIssuer)
 		return s
 	}
-	if s := look(); s.Seen || s.WithSession || s.WithSubject || s.AnyAudience || s.Keys.Keys != 1 {
+	if s := look(); s.Seen || s.WithSession || s.WithSubject || s.Keys.Keys != 1 {
 		t.Errorf("before any token: %+v", s)
 	}
 	_, _ = v.Verify(signHS(`{"alg":"HS256","typ":"logout+jwt"}`, payload(`"sid":"s"`)))
@@ -31,7 +31,7 @@ func TestIssuersTellWhatTheirTokensName(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _ = v.Verify(signHS(hsHeader, payload(`"sid":"s"`)))
-	if s := look(); !s.Seen || !s.WithSession || !s.WithSubject || !s.AnyAudience {
+	if s := look(); !s.Seen || !s.WithSession || !s.WithSubject {
 		t.Errorf("after one with a session, and other settings: %+v", s)
 	}
 	issuer.SessionClaim = "session_id"

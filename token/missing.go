@@ -1,6 +1,6 @@
 package token
 
-// This file refuses the tokens that a logout could miss; see TrustedIssuer.RefuseMissing.
+// This file refuses the tokens that need a missing claim or a missing setting.
 
 import (
 	"errors"
@@ -28,10 +28,10 @@ func (signed *signedToken) missingClaim() error {
 	requires := func(claim string) bool { return slices.Contains(signed.issuer.RefuseMissing, claim) }
 
 	switch {
-	case isAccess && !signed.hasIat && requires("iat"):
-		return errNoIat
 	case (isAccess || isRefresh) && signed.Token.Subject == "" && requires("sub") && !signed.isOfMachine():
 		return errNoUser
+	case isAccess && !signed.hasIat && requires("iat"):
+		return errNoIat
 	case isRefresh && signed.Token.Session == "" && requires("sid"):
 		return errNoSession
 	}
@@ -54,10 +54,26 @@ func (v *Verified) isOfMachine() bool {
 // refuseUnfit returns the refusal of a token that has signedToken.unfit. listed is the list's refusal, or nil. That
 // refusal prevails if the token has certainly ended, because no setting would then help the client.
 func (v *Verifier) refuseUnfit(a *signedToken, listed error) error {
-	if listed == nil || a.unfit == errNoIat && v.restsOnDate(a, listed) {
+	isDateGuessed := !a.hasIat && errors.Is(a.unfit, ErrNotReady)
+	if listed == nil || isDateGuessed && v.restsOnDate(a, listed) {
 		return a.unfit
 	}
 	return listed
+}
+
+// refuseWithoutAudience returns errNoAudience and logs it once, unless the token has ended.
+func (v *Verifier) refuseWithoutAudience(a *signedToken, r verifyOptions, now rescind.Millis) error {
+	if listed := v.checkRevocationAndStatus(a, r, now); listed != nil && !isUndecided(listed) {
+		return listed
+	}
+
+	if v.config.Review != nil {
+		v.reviewRefusal(errNoAudience, r)
+	} else if seen := &a.issuer.seen.lacksAudience; !seen.Load() && !seen.Swap(true) {
+		v.config.Logger.Warn("refused a token with 503, because it has aud and its issuer has no audience here; set "+
+			"audience, or allow-any-audience (in Go, TrustedIssuer.Audience or AllowAnyAudience)", "iss", a.Token.Issuer)
+	}
+	return errNoAudience
 }
 
 // restsOnDate reports whether the list refuses a only because of its time of issue.

@@ -43,6 +43,8 @@ type seen struct {
 	prefixed atomic.Bool // a token had the SubjectPrefixClaim
 	predated atomic.Bool // a token with iat was older than the revocation list
 
+	lacksAudience atomic.Bool // a token was refused by errNoAudience
+
 	// otherSubject and otherSession are set once the settings gave a token another subject than its sub, or another
 	// session than its sid.
 	otherSubject, otherSession atomic.Bool

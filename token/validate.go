@@ -99,11 +99,19 @@ func (c TrustedIssuer) WithPreset() (TrustedIssuer, error) {
 
 // checkChoices returns an error if the tokens of p need a setting that has no safe default.
 func (c TrustedIssuer) checkChoices(p preset.Preset) error {
-	if p.HasAuthTime && !c.AuthTime && !c.IgnoreAuthTime && !c.EventsOnly {
-		return fmt.Errorf("the tokens of %s have auth_time, which a silent login keeps; set auth-time to true if users "+
-			"must authenticate again after a logout, or else to false (in Go, AuthTime or IgnoreAuthTime)", p.Title)
+	var open []string
+	if p.HasAudience && len(c.Audience) == 0 && !c.AllowAnyAudience {
+		open = append(open, "aud, so set audience to that of your API, or set allow-any-audience (in Go, Audience or "+
+			"AllowAnyAudience)")
 	}
-	return nil
+	if p.HasAuthTime && !c.AuthTime && !c.IgnoreAuthTime {
+		open = append(open, "auth_time, which a silent login keeps, so set auth-time to true if users must "+
+			"authenticate again after a logout, or else to false (in Go, AuthTime or IgnoreAuthTime)")
+	}
+	if len(open) == 0 || c.EventsOnly {
+		return nil
+	}
+	return fmt.Errorf("the tokens of %s have %s", p.Title, strings.Join(open, "; they also have "))
 }
 
 // beside returns c, adjusted for the other entries with which it is configured. An Amazon Cognito pool has two issuer
@@ -162,6 +170,9 @@ func (c TrustedIssuer) validate() error {
 	}
 	if c.IssuedAtPrecision < 0 || c.IssuedAtPrecision > time.Second {
 		return fmt.Errorf("issued-at-precision: %v; use 1s, or leave it out", c.IssuedAtPrecision)
+	}
+	if len(c.Audience) > 0 && c.AllowAnyAudience {
+		return errors.New("both audience and allow-any-audience are set; remove one")
 	}
 	if c.AuthTime && c.IgnoreAuthTime {
 		return errors.New("both AuthTime and IgnoreAuthTime are set; remove one")

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"rescind/cmd/node/internal/server"
 	"rescind/httpapi/forwardauth"
@@ -37,7 +36,7 @@ func loadDevTrust(path string, log *slog.Logger) (devTrust, error) {
 			log.Warn(fmt.Sprintf("tokens.issuers[%d].events-poll-url has no effect in dev; use 'rescind serve'", k))
 		}
 	}
-	for _, warning := range slices.Concat(server.AudienceWarnings(cfg), cfg.Warnings()) {
+	for _, warning := range cfg.Warnings() {
 		log.Warn(warning)
 	}
 	api, err := server.APIConfig(cfg)

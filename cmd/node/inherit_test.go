@@ -145,6 +145,7 @@ func drawSettings(r *rand.Rand, preset string) token.TrustedIssuer {
 var (
 	drawnUsers   = []string{"ada", "bob", "eve", "joe"}
 	drawnClients = []string{"web", "7"}
+	undrawn      = []string{"iat", "sid"} // Some drawn tokens lack these claims.
 )
 
 // drawClaims returns the claims of a token that lives for less than two hours.
@@ -207,7 +208,7 @@ func TestFollowersJudgeAsTheirParent(t *testing.T) {
 			}
 
 			settings := drawSettings(r, preset)
-			parent := newLoginService(t, guard.Config{Issuer: settings})
+			parent := newLoginService(t, guard.Config{Issuer: settings, AllowMissing: undrawn})
 			follow := func(open func(context.Context, guard.Config) (*guard.Guard, error)) *guard.Guard {
 				own := guard.Config{UserClaim: userClaim, Lifetime: oneOf(r, 0, 2*time.Hour, 24*time.Hour)}
 				return openGuard(t, open, own, parent.followerEnv())
@@ -223,7 +224,7 @@ func TestFollowersJudgeAsTheirParent(t *testing.T) {
 				if round == 1 {
 					settings = drawSettings(r, preset)
 					parent.Close()
-					parent.start(guard.Config{Issuer: settings})
+					parent.start(guard.Config{Issuer: settings, AllowMissing: undrawn})
 				}
 				parent.awaitFollowers(followers)
 

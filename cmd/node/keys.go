@@ -54,8 +54,9 @@ func keyFiles() []keyFile {
 			0o644, func(dir string) ([]byte, error) {
 				return fmt.Appendf(
 					nil,
-					"- issuer: %s\n  algorithms: [ES256, RS256, EdDSA]\n  jwks-file: %s\n",
+					"- issuer: %s\n  audience: [%s]\n  algorithms: [ES256, RS256, EdDSA]\n  jwks-file: %s\n",
 					demoIssuer,
+					demoAudience,
 					filepath.Join(dir, "jwks.json"),
 				), nil
 			}},

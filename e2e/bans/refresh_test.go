@@ -36,6 +36,7 @@ func TestABanEndsARefreshTokenAtAFollowerBeforeItReturns(t *testing.T) {
 	}
 
 	cfg := guard.Config{Secret: []byte(sharedSecret), UserClaim: "id", Lifetime: time.Hour, Logger: quiet}
+	cfg.AllowMissing = []string{"sid"}
 	withDatabase := cfg
 	withDatabase.DB = openPool(t, db)
 	parent := open(auto.Open, withDatabase, map[string]string{

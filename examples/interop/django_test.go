@@ -40,11 +40,11 @@ func TestThiefAgainstTheDjangoPage(t *testing.T) {
 	}
 
 	key := rand.Text() + rand.Text()
-	hasAuthTime := regexp.MustCompile(`preset: simplejwt.*auth-time: true`).Match(page)
 	g, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), guard.Config{
-		Secret:   []byte(key),
-		Lifetime: 24 * time.Hour,
-		Issuer:   token.TrustedIssuer{Preset: "simplejwt", AuthTime: hasAuthTime},
+		Secret:       []byte(key),
+		Lifetime:     24 * time.Hour,
+		Issuer:       token.TrustedIssuer{Preset: "simplejwt"},
+		AllowMissing: []string{"sid"}, // The page is about the server, which needs no sid.
 	})
 	check(err)
 	defer g.Close()

@@ -11,8 +11,7 @@ import (
 
 // Issuer is the state of an identity provider whose tokens are accepted.
 type Issuer struct {
-	Name        string
-	AnyAudience bool // this node accepts tokens that the issuer made for other services
+	Name string
 
 	Undated  bool   // see token.IssuerStatus
 	Misdated string // see token.IssuerStatus
@@ -51,10 +50,6 @@ func issuers(v View) (found []Problem) {
 		found = append(found, i.dates(!v.ListStart.IsZero())...)
 		found = append(found, i.messages("logouts", i.Logouts)...)
 		found = append(found, i.messages("security events", i.Events)...)
-		if i.AnyAudience {
-			found = append(found, finding("issuer-any-audience").describe(
-				"Tokens from %s are accepted for any audience.", i.Name))
-		}
 	}
 	if more := len(found) - maxOfIssuers; more > 0 {
 		slices.SortStableFunc(found, func(a, b Problem) int { return cmp.Compare(b.Severity, a.Severity) })

@@ -70,6 +70,7 @@ func TestOtherEntrancesDoNotNarrowLogouts(t *testing.T) {
 				c.AdminScope = "ops"
 			})
 			issuer := token.TrustedIssuer{Issuer: apitest.Issuer, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret}
+			issuer.AllowAnyAudience = true
 			if err := r.Config.Verifier.SetIssuers([]token.TrustedIssuer{issuer}); err != nil {
 				t.Fatal(err)
 			}

@@ -57,6 +57,7 @@ func managed(t *testing.T, node *apitest.FakeNode, push string) *apitest.Rig {
 		c.Transmitter = tx
 		c.Sessions, _ = issuer.New(issuer.Config{Issuer: apitest.TransmitterName, Keys: keys, Checker: node, Revoker: node})
 		trusted := token.TrustedIssuer{Issuer: apitest.Issuer, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret}
+		trusted.Audience = []string{"api"}
 		if err := c.Verifier.SetIssuers([]token.TrustedIssuer{trusted, c.Sessions.Trust()}); err != nil {
 			t.Fatal(err)
 		}

@@ -142,7 +142,7 @@ func TestALaterChangeIsAdoptedAndReported(t *testing.T) {
 		c.SetParent(Texts(issuer{Issuer: "app"}))
 		c.SetParent(Texts(issuer{Issuer: "app", IgnoreAuthTime: true}))
 
-		const change = "auth-time) was false, and is now true"
+		const change = "auth-time: false) was false, and is now true"
 		if found := strings.Join(c.Differences(), ""); !strings.Contains(found, change) {
 			t.Errorf("the differences are %q", found)
 		}

@@ -35,6 +35,7 @@ func TestOtherKindsOfTokens(t *testing.T) {
 				}
 				s.trust(func(i *token.TrustedIssuer) {
 					i.RefuseClaims, i.Audience = strings.Fields(other.RefuseClaim), strings.Fields(other.Audience)
+					i.AllowAnyAudience = other.Audience == ""
 				})
 				s.want(nil, "an access token under the setting that refuses "+other.Kind, s.login("7", "phone"))
 			}

@@ -55,6 +55,9 @@ type Preset struct {
 	// NamesSession and NamesUser report whether the default token has a session claim and a subject claim.
 	NamesSession, NamesUser bool
 
+	// HasAudience reports whether the default access token has aud. An entry must then say which audiences it accepts.
+	HasAudience bool
+
 	// HasAuthTime reports whether a provider's access tokens have auth_time. An entry must then say whether it counts.
 	HasAuthTime bool
 

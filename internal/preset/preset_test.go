@@ -40,6 +40,10 @@ func newSite(t *testing.T, name string) *site {
 	s.node = rescindtest.NewNode(s.clock.Now)
 	s.entry = token.TrustedIssuer{Issuer: row.Issuer, Preset: row.Name, HS256SecretFile: s.sample.KeyFile(t)}
 	s.entry.AuthTime = row.HasAuthTime
+	s.entry.AllowAnyAudience = row.HasAudience || name == "fastapi" // The tokens of fastapi-users have aud.
+	if hasAud := strings.Contains(s.sample.Access, `"aud":`) && name != "devise-jwt"; hasAud != row.HasAudience {
+		t.Errorf("HasAudience is %v, which does not fit the sample", row.HasAudience)
+	}
 	if s.sample.SecretBytes == 0 {
 		s.entry.JWKSFile, s.entry.HS256SecretFile = s.entry.HS256SecretFile, ""
 	}
@@ -257,7 +261,7 @@ func TestPresetsWorkWithEveryKindOfKey(t *testing.T) {
 			{HS256SecretFile: fixtures.PresetSample{SecretBytes: 64, Base64: true}.KeyFile(t)},
 		} {
 			entry.Issuer, entry.Preset = row.Issuer, row.Name
-			entry.IgnoreAuthTime = row.HasAuthTime
+			entry.IgnoreAuthTime, entry.AllowAnyAudience = row.HasAuthTime, row.HasAudience
 			verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 				Issuers: []token.TrustedIssuer{entry}, DangerouslyIgnoreRevocations: true,
 			})

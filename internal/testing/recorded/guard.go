@@ -47,6 +47,7 @@ func (r *Recording) Verifier(t testing.TB, node token.Checker) *token.Verifier {
 func newGuard(t testing.TB, node guard.Node, retryUntilUsed bool) *guard.Guard {
 	g, err := guard.New(t.Context(), node, guard.Config{
 		Secret: secret, Lifetime: Lifetime, RetryUntilUsed: retryUntilUsed, Logger: quiet,
+		AllowMissing: []string{"sub", "sid"}, // This is the upgrade step for the recorded tokens.
 	})
 	check(t, err)
 	t.Cleanup(func() { _ = g.Close() })

@@ -56,7 +56,10 @@ var issuerFields = []field[Issuer]{
 		"library or provider that mints the tokens, such as laravel, simplejwt or cognito; it fills in the fields that "+
 			"you do not write out; docs/reference/frameworks.md lists the presets"),
 	in("audience", func(i *Issuer) any { return &i.Audience },
-		"accepted audiences: a token's aud claim must contain one of them; if unset, any audience is accepted"),
+		"accepted audiences: a token's aud claim must contain one of them; if unset, a token that has aud gets 503"),
+	in("allow-any-audience", func(i *Issuer) any { return &i.AllowAnyAudience },
+		"set to true in place of audience to accept every aud; a token for another API then passes the checks that have "+
+			"no require_aud, and can log its user out"),
 	in("logout-audience", func(i *Issuer) any { return &i.LogoutAudience },
 		"accepted audiences (client IDs) of back-channel logout tokens; if unset, audience is used"),
 	in("logout-ends", func(i *Issuer) any { return &i.LogoutEnds },

@@ -176,6 +176,7 @@ func (s *suggestion) chooseIssuer() {
 			break
 		}
 	}
+	s.entry.AllowAnyAudience = len(s.sample.audiences()) > 0 && len(s.entry.Audience) == 0
 }
 
 // discoverable reports whether the issuer's name can lead to its keys.

@@ -52,6 +52,7 @@ func (s *suggestion) printIssuer(out *entryPrinter) {
 	}
 	out.field("issuer-aliases", e.IssuerAliases, whyAliases)
 	out.field("audience", e.Audience, "Check that this names your API.")
+	out.field("allow-any-audience", e.AllowAnyAudience, "The token's aud names no API, so tokens for any API pass.")
 	out.field("types", e.Types, "The header's typ is not a standard one.")
 	out.field("algorithms", e.Algorithms, "")
 }
@@ -94,6 +95,9 @@ func (s *suggestion) printClaims(out *entryPrinter) {
 		"token. Check that it is an access token. With this field, ID tokens pass too, unless audience excludes them.")
 	out.field("lenient-claims", e.LenientClaims, "Accepts numbers as IDs, null as absent, and times in quotes.")
 	out.field("sender-constrained", e.SenderConstrained, "The token has cnf, so requests need a proof of its key.")
+	if s.sample.has("auth_time") {
+		out.option("auth-time: false", "If a new login can keep the old auth_time, as with single sign-on, add:")
+	}
 	out.field("issued-at-claim", e.IssuedAtClaim, "The token has no iat. Check that this claim is its time of issue.")
 	out.field("issued-at-offset", e.IssuedAtOffset, "The issuer dates iat back by this much.")
 	out.field("access-lifetime", e.AccessLifetime, "This is a GUESS from exp. Set it to the lifetime of your tokens. "+

@@ -12,15 +12,16 @@ import (
 	"rescind/token/jwe"
 )
 
+// DemoIssuer is the issuer of 'rescind dev' and 'rescind keys token'. It mints tokens for no other API, so its entry needs
+// no audience.
+const DemoIssuer = "https://demo.rescind.invalid"
+
 // newVerifier returns a verifier that trusts tokens.issuers and own, which holds the node's own issuer if there is one.
 func newVerifier(cfg *config.Config, n Node, own []token.TrustedIssuer, log *slog.Logger) (*token.Verifier, error) {
 	c := verifierConfig(cfg, n, log)
 	var err error
 	if c.Issuers, err = TrustedIssuers(cfg); err != nil {
 		return nil, err
-	}
-	for _, warning := range AudienceWarnings(cfg) {
-		log.Warn(warning)
 	}
 	c.Issuers = append(c.Issuers, own...)
 	if len(c.Issuers) == 0 {
@@ -50,6 +51,9 @@ func TrustedIssuers(cfg *config.Config) ([]token.TrustedIssuer, error) {
 	issuers := make([]token.TrustedIssuer, len(cfg.Tokens.Issuers))
 	for i, c := range cfg.Tokens.Issuers {
 		issuers[i] = withPublishedLists(cfg, c)
+		if c.Issuer == DemoIssuer && len(c.Audience) == 0 {
+			issuers[i].AllowAnyAudience = true
+		}
 		if c.DecryptionKeysFile == "" {
 			continue
 		}
@@ -69,15 +73,4 @@ func withPublishedLists(cfg *config.Config, entry config.Issuer) token.TrustedIs
 		issuer.PublishedLists = append(issuer.PublishedLists, statuslist.URI(cfg.OAuth.Issuer, name))
 	}
 	return issuer
-}
-
-// AudienceWarnings returns a warning for each issuer whose tokens the node accepts with any audience.
-func AudienceWarnings(cfg *config.Config) (warnings []string) {
-	for k, i := range cfg.Tokens.Issuers {
-		if len(i.Audience) == 0 && !i.EventsOnly {
-			warnings = append(warnings, fmt.Sprintf(
-				"tokens.issuers[%d] has no audience: tokens that %s issues for other services are accepted here", k, i.Issuer))
-		}
-	}
-	return warnings
 }

@@ -72,7 +72,7 @@ func (c warningCollector) Handle(_ context.Context, r slog.Record) error {
 
 // Warnings returns the settings that [Serve] accepts but that are probably not what the operator wants.
 func Warnings(cfg *config.Config) []string {
-	found := slices.Concat(inputWarnings(cfg), keyWarnings(cfg), AudienceWarnings(cfg), cfg.Inapplicable())
+	found := slices.Concat(inputWarnings(cfg), keyWarnings(cfg), cfg.Inapplicable())
 	if len(cfg.Tokens.Issuers) == 0 && cfg.Issuer.URL == "" {
 		found = append(found, "tokens.issuers is empty: every token is refused; for a program that calls auto.Open, "+
 			"add --embedded")
