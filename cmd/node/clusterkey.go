@@ -26,8 +26,7 @@ var rotationSteps = []struct{ name, short, then string }{
 		short: "Step 1: add a new key, which nodes accept but do not use yet",
 		then: `Restart each member with all lines of cluster.key (RESCIND_CLUSTER_KEY or its file), and each relay
 with relay.key. If the database has stored the key so far, the default of RESCIND_FOLLOW_WRITES changes from
-refuse to allow: set RESCIND_FOLLOW_WRITES=refuse on each member that has followers and no value yet. Then run
-'rescind keys cluster use'.`,
+refuse to logouts. Then run 'rescind keys cluster use'.`,
 	},
 	{
 		name:  "use",

@@ -121,7 +121,7 @@ func (c *logoutCluster) newNode(name string, feeds bool, parents ...*logoutNode)
 		n.flags = append(n.flags, "--checks.on-stale", "strict")
 	}
 	if feeds {
-		n.flags = append(n.flags, "--follow.listen", n.feedAddr)
+		n.flags = append(n.flags, "--follow.listen", n.feedAddr, "--follow.writes", "allow")
 	}
 	return n
 }

@@ -105,7 +105,7 @@ func (d *drill) refuses(logouts []drillLogout) {
 
 // exchangeBans bans a user at each node in turn, and lifts that ban at the next one. All nodes must follow both times.
 func (d *drill) exchangeBans() {
-	for i, n := range d.nodes {
+	for i, n := range d.nodes[:drillMembers] {
 		user := rand.Text()
 		path := "POST /v1/subjects/" + user
 		wantEverywhere := func(status int, text string) {
@@ -117,7 +117,7 @@ func (d *drill) exchangeBans() {
 		n.Expect("a ban", n.Send(path+"/suspend?ack=all", site.AdminToken), http.StatusCreated)
 		wantEverywhere(http.StatusUnauthorized, `"suspended"`)
 
-		next := d.nodes[(i+1)%len(d.nodes)]
+		next := d.nodes[(i+1)%drillMembers]
 		next.Expect("a reinstatement", next.Send(path+"/reinstate?ack=all", site.AdminToken), http.StatusCreated)
 		wantEverywhere(http.StatusOK, "")
 	}

@@ -28,7 +28,7 @@ func TestAbandonedRequestsAtAFrozenNode(t *testing.T) {
 			frozen := s.AddNode() // As a member, the node has no peer, so it learns nothing that could excuse it.
 			if role == "follower" {
 				feed := launch.FreeAddr(t)
-				s.Run(s.AddNode("RESCIND_FOLLOW_LISTEN=" + feed))
+				s.Run(s.AddNode("RESCIND_FOLLOW_LISTEN="+feed, "RESCIND_FOLLOW_WRITES=allow"))
 				frozen.Args = []string{"--cluster.follow", feed}
 			}
 			s.Run(frozen)

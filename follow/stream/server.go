@@ -54,8 +54,10 @@ type Limits struct {
 	ReadOnly        bool
 	WritesPerSecond int
 
-	// LogoutsOnly lets followers consume one-time tokens, and end a token, a session or a user's present tokens. They
-	// cannot suspend or reinstate a user, or revoke a client, a key or an issuer. ReadOnly takes precedence.
+	// By default, followers may consume one-time tokens, and end a token, a session or a user's present tokens.
+	// AllowAll also lets them suspend and reinstate users, and revoke clients, keys and issuers. LogoutsOnly takes
+	// precedence over AllowAll, and ReadOnly over both.
+	AllowAll    bool
 	LogoutsOnly bool
 }
 
@@ -64,6 +66,7 @@ func (l Limits) Resolved() (Limits, error) {
 	if l.Max < 0 || l.Snapshots < 0 || l.MaxAge < 0 || l.WritesPerSecond < 0 {
 		return l, errors.New("follower limits must not be negative; 0 means the default")
 	}
+	l.LogoutsOnly = l.LogoutsOnly || !l.AllowAll
 	l.Max = cmp.Or(l.Max, rules.DefaultFollowers)
 	l.Snapshots = cmp.Or(l.Snapshots, runtime.GOMAXPROCS(0))
 	l.MaxAge = cmp.Or(l.MaxAge, rules.DefaultFollowerAge)

@@ -11,7 +11,7 @@ type logoutsOnlyError struct{}
 
 func (logoutsOnlyError) Error() string {
 	return "followers may only log out a token, a session or a user (follow.writes); suspend and reinstate users, and " +
-		"revoke clients, keys and issuers, at a member"
+		"revoke clients, keys and issuers, at a member, or set that setting to allow at each parent"
 }
 
 func (logoutsOnlyError) Unwrap() error { return rescind.ErrUnavailable }

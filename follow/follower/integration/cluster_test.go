@@ -22,7 +22,7 @@ func single(t *testing.T, dir string, lifetime time.Duration) *cluster.Node {
 	t.Helper()
 	n := must(cluster.Open(t.Context(), cluster.Config{
 		Name: "m", Key: secret, DataDir: dir, Logger: quiet, MaxLifetime: lifetime, MaxRevocations: 5000,
-		Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		Followers: &cluster.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
 	}))
 	t.Cleanup(func() { n.Close() })
 	return n
@@ -42,6 +42,7 @@ func redirect(l *netfault.Link, to *cluster.Node) {
 }
 
 func asRelay(c *follower.Config) {
+	c.Limits.AllowAll = true
 	c.Name, c.Listen, c.Key = "relay", "127.0.0.1:0", stream.DeriveKeys(secret, "rescind").RelayText()
 }
 

@@ -216,17 +216,3 @@ func TestAnEmptySafeguardGetsAWarning(t *testing.T) {
 	wantWarnings(t, loadFromDisk(t, "RESCIND_CHECKS_ON_STALE=", "RESCIND_CONFIG=reject.yaml").Warnings())
 }
 
-func TestAGivenKeyThatLetsFollowersLiftBansGetsAWarning(t *testing.T) {
-	const key = "RESCIND_CLUSTER_KEY=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
-	warnings := func(more ...string) []string {
-		environ := append(more, "RESCIND_FOLLOW_LISTEN=127.0.0.1:7947")
-		c, err := Loader{Environ: environ, Auto: true, HasDB: true}.Load()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return c.Warnings()
-	}
-	wantWarnings(t, warnings(key), "lift a ban")
-	wantWarnings(t, warnings(key, "RESCIND_FOLLOW_WRITES=allow"))
-	wantWarnings(t, warnings())
-}

@@ -46,7 +46,7 @@ func followRows(c *Config) []setting {
 			"maximum number of followers that receive a full snapshot at the same time; 0 means one per CPU"),
 		row("follow.max-age", rules.DefaultFollowerAge, duration(&c.Follow.MaxAge, time.Second, unbounded),
 			"approximate time after which a follower chooses its parent again, so that followers spread to new members"),
-		row("follow.writes", "allow", choice(&c.Follow.Writes, "allow", "logouts", "refuse"),
+		row("follow.writes", "logouts", choice(&c.Follow.Writes, "allow", "logouts", "refuse"),
 			"what followers may write: allow (everything), logouts (they may consume one-time tokens and end a token, a "+
 				"session or a user's present tokens, but not suspend, reinstate, or revoke a client, key or issuer), or "+
 				"refuse (nothing); the default is refuse if the database stores the cluster key"),
@@ -82,25 +82,13 @@ func (r *reading) followKeySetting(c *Config) string {
 	return ""
 }
 
-// followerWrites keeps the services that only verify tokens from banning a user or lifting a ban. With a given key,
-// the default stays allow, on which released programs rely.
+// followerWrites keeps the services that only verify tokens from writing, if the database stores the cluster key.
 func (r *reading) followerWrites(c *Config) {
 	hasStoredKey := c.InDatabase() && !c.HasClusterKey()
 	if hasStoredKey && c.Follow.Listen != "" && !c.Given("follow.writes") {
 		c.Follow.Writes = "refuse"
 		c.sources["follow.writes"] = "because the database stores the cluster key"
 	}
-}
-
-// followerWritesWarnings warns if followers may write merely because a cluster key is configured. With the stored key,
-// the same member would refuse their writes.
-func (c *Config) followerWritesWarnings() []string {
-	isParentWithKey := c.InDatabase() && c.Follow.Listen != "" && c.HasClusterKey()
-	if !isParentWithKey || c.Given("follow.writes") {
-		return nil
-	}
-	return []string{"follow.writes is not set; because a cluster key is configured, it defaults to allow, so every " +
-		"follower can ban a user and lift a ban; set it to refuse or logouts, or to allow if you intend that"}
 }
 
 // following refuses settings that have no effect on a follower, such as those of gossip, because their author expects

@@ -18,11 +18,14 @@ func TestFollowersMayWriteOnlyWithAGivenKeyOrByRequest(t *testing.T) {
 		"":                        "refuse",
 		"--follow.writes=allow":   "allow",
 		"--follow.writes=logouts": "logouts",
-		"--cluster.key-file=k":    "allow",
+		"--cluster.key-file=k":    "logouts",
 	} {
 		c := mustLoad(t, strings.Fields("--store.url=postgres://db/app --follow.listen=:7947 "+more), nil, "")
 		if c.Follow.Writes != want {
 			t.Errorf("with %q, follow.writes is %s, want %s", more, c.Follow.Writes, want)
+		}
+		if limits, _ := c.Follow.Limits().Resolved(); limits.LogoutsOnly == (want == "allow") {
+			t.Errorf("with %q, the limits are %+v", more, limits)
 		}
 	}
 }

@@ -85,7 +85,7 @@ output of "helm template" may be applied to another one. */}}
 {{- $_ := set $c.store "url-file" "/etc/rescind/secrets/database.url" }}
 {{- $_ := unset $c.cluster "key-file" }}
 {{- /* Proxies send logouts to the followers, whose writes the stored key would refuse by default. */}}
-{{- with $c.follow }}{{ $_ := set . "writes" "allow" }}{{ end }}
+{{- with $c.follow }}{{ $_ := set . "writes" "logouts" }}{{ end }}
 {{- if .Values.gossip.enabled }}
 {{- $_ := unset $c.gossip "join" }}
 {{- else }}
