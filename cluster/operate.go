@@ -48,13 +48,15 @@ func (n *Node) SetMembers(ctx context.Context, names []string) error {
 func (n *Node) Forget(ctx context.Context, name string) error { return n.engine().Forget(ctx, name) }
 
 // AcceptLoss recovers a cluster that uses Config.Members and has lost a majority of its disks. The cluster gives up the
-// revocations that only the lost data directories held. Call AcceptLoss on a node that cannot vote because its data
-// directory is new or incomplete. The node becomes a voter once it has caught up with the reachable members. If all the
-// reachable members have new data directories, the node bootstraps the cluster together with a majority of them.
+// revocations that only the lost data directories held, and so refuses every token that was issued before the call.
+//
+// Call AcceptLoss on a node that cannot vote because its data directory is new or incomplete. The node becomes a voter
+// once it has caught up with the reachable members. If all the reachable members have new data directories, the node
+// bootstraps the cluster together with a majority of them.
 //
 // AcceptLoss fails if the node is already a voter, or if Config.Members is empty. It also fails if another reachable
-// process has this node's name and an intact data directory. If such a process appears later, the effect of AcceptLoss
-// is undone.
+// process has this node's name and an intact data directory. If such a process appears later, this node does not become
+// a voter, but the older tokens stay refused.
 func (n *Node) AcceptLoss(ctx context.Context) error { return n.engine().AcceptLoss(ctx) }
 
 // Backup writes all revocations on this node to w. The backup includes every revocation that had arrived before the
@@ -75,6 +77,9 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 // Restore merges a backup into this node. The backup may come from a member or a follower of this cluster. Restoring is
 // safe at any time, because a merge never undoes a revocation. The records replicate like new revocations, and Restore
 // waits for other nodes as one Revoke does. The node keeps its own ID, because a backup holds only revocations.
+//
+// A new list keeps refusing the tokens from before its start time, because the backup lacks the logouts since it was
+// taken. Only a backup that was taken after that start time lets those tokens pass.
 //
 // An error from package backup means that the file belongs to another cluster, uses a retired key, is truncated or is
 // forged. Records that were read and authenticated before the error stay merged. Any other error is one that Revoke can

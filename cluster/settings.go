@@ -43,9 +43,7 @@ type Gossip struct {
 // forgets such records, and the new list accepts the tokens that are issued after its start. Their receipts warn of
 // that.
 type Memory struct {
-	// EmptyUntil is for the first deployment, when valid tokens exist but none has been revoked. A list that starts
-	// before this time has no start time, so existing tokens pass. Until then, a total restart does undo revocations.
-	// The time may be at most seven days ahead. A time in the past has no effect.
+	// EmptyUntil applies if Config.EmptyUntil is not set, and means the same.
 	EmptyUntil time.Time
 }
 

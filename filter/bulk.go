@@ -40,7 +40,9 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 	var more need
 	var counted, unused [recordfmt.NumScopes]int
 	for i, r := range records {
-		if scope := r.Digest.Scope(); cachedScopes>>scope&1 == 0 && !v.holds(r.Digest) && !s.withdrawn.replace(r) {
+		scope := r.Digest.Scope()
+		isPlain := cachedScopes>>scope&1 == 0 && r.Digest != s.creation
+		if isPlain && !v.holds(r.Digest) && !s.withdrawn.replace(r) {
 			inserted[i], more = true, more.and(r)
 			counted[scope]++
 			s.noteLegacy(r)

@@ -24,6 +24,9 @@ type Set struct {
 	summing secret.Pointer[prf]
 	issuers issuerCache
 
+	// creation is the digest of the record that describes the list itself. The counts and the limits leave it out.
+	creation rescind.Digest
+
 	// Readers load a shard's filter first and its view second. Neither is ever nil. Once a writer has released the
 	// shard's lock, the filter matches every record of the view.
 	filters [numShards]atomic.Pointer[shardFilter]
@@ -78,6 +81,7 @@ func New(o Options) *Set {
 		summing: secret.Hide(newPRF([16]byte(o.Key[16:]))),
 		counts:  recordCounts{max: o.Max, maxBytes: o.MaxBytes},
 	}
+	s.creation = s.Digest(recordfmt.CreationKey)
 	s.loading.Store(o.Loading)
 	first := matchNone
 	if o.Loading {
@@ -258,7 +262,7 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 			return joined, true, nil
 		}
 	}
-	if !s.counts.add(r.Digest.Scope(), by) {
+	if r.Digest != s.creation && !s.counts.add(r.Digest.Scope(), by) {
 		return rescind.Record{}, false, rescind.ErrFull
 	}
 	for !v.insert(r) {
@@ -306,7 +310,7 @@ func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 		return 0
 	}
 	var gone [recordfmt.NumScopes]int
-	forget := func(r rescind.Record) bool { return r.Lapsed(now) || s.withdrawn.replace(r) }
+	forget := func(r rescind.Record) bool { return (r.Lapsed(now) || s.withdrawn.replace(r)) && r.Digest != s.creation }
 	s.publish(shard, s.views[shard].Load().without(shard, forget, func(r rescind.Record) {
 		gone[r.Digest.Scope()]++
 		w.remove(s.summing.Get(), r)
@@ -318,7 +322,7 @@ func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 	return s.counts.remove(gone)
 }
 
-// Len returns how many records the set holds.
+// Len returns how many records the set holds, apart from the list's creation record.
 func (s *Set) Len() int { return int(s.counts.total.Load()) }
 
 // Free estimates how many more records Add accepts.

@@ -7,6 +7,7 @@ import (
 	"rescind"
 	"rescind/gossip/internal/count"
 	"rescind/gossip/internal/wire"
+	"rescind/internal/recordfmt"
 )
 
 // Memory configures a node that has no storage: its commits are discarded, and it has a new origin at every start.
@@ -16,12 +17,12 @@ import (
 // [Core.ListStart].
 type Memory struct {
 	// EmptyUntil is for a cluster's first deployment, when no token has been revoked yet. A list that starts before
-	// this time gets the start time [Always].
+	// this time gets the start time [Always], at the latest when no older list is expected any longer.
 	EmptyUntil rescind.Millis
 }
 
 // Always is the start time of a list that has known every logout. It is earlier than any real time of issue.
-const Always rescind.Millis = 1
+const Always = recordfmt.Always
 
 // memoryMembership is the dynamic membership of nodes without storage. It adds the start time of the list.
 //
@@ -143,6 +144,7 @@ func (m *memoryMembership) prune(now time.Duration) {
 	if m.decisions.StartsList && !m.core.wall.isOff(now) && !m.isSurplus(now) {
 		m.startList(now)
 	}
+	m.applyEmptyUntil(now)
 	m.trackRejoin(now)
 	m.dynamicMembership.prune(now)
 }
@@ -197,6 +199,18 @@ func (m *memoryMembership) startList(now time.Duration) {
 	}
 	m.recount(now)
 	m.core.heartbeats.sendBy(now)
+}
+
+// applyEmptyUntil removes the start time of a list that started before Memory.EmptyUntil. The peers then copy this list,
+// as they would any older one. A list that descends from a store leaves its start time to that store's records.
+func (m *memoryMembership) applyEmptyUntil(now time.Duration) {
+	isCovered := m.start > Always && m.start < m.core.cfg.Memory.EmptyUntil
+	isSettled := !m.decisions.Provisional && !m.decisions.AwaitsOlderList
+	if isCovered && isSettled && m.coldStart == 0 {
+		m.start = Always
+		m.recount(now)
+		m.core.heartbeats.sendBy(now)
+	}
 }
 
 func (m *memoryMembership) isCaughtUp(time.Duration) bool { return m.start != 0 }

@@ -24,6 +24,7 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/internal/engine"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
@@ -95,7 +96,10 @@ func BenchmarkVerifyES256(b *testing.B) {
 
 func benchGuard(b *testing.B, cfg guard.Config) *guard.Guard {
 	cfg.Lifetime, cfg.Logger = lifetime, slog.New(slog.DiscardHandler)
-	node := must(drivers.Open(b.Context(), engine.Config{DataDir: b.TempDir(), Logger: cfg.Logger}))
+	node := must(drivers.Open(b.Context(), engine.Config{
+		DataDir: b.TempDir(), Logger: cfg.Logger,
+		EmptyUntil: fixtures.EmptyUntil(),
+	}))
 	g := must(guard.New(b.Context(), node, cfg))
 	b.Cleanup(func() { g.Close(); node.Close() })
 	return g

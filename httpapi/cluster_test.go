@@ -50,6 +50,7 @@ func newCluster(t *testing.T) ([]*apitest.Rig, *netfault.Link) {
 			node, err = cluster.Start(cluster.Config{
 				Name: fmt.Sprint("n", i), DataDir: t.TempDir(), NATS: nats, VersionWait: 100 * time.Millisecond,
 				Members: []string{"n0", "n1", "n2"}, Logger: slog.New(slog.DiscardHandler),
+				EmptyUntil: fixtures.EmptyUntil(),
 			})
 			return err == nil
 		})
@@ -167,6 +168,7 @@ func logOutUnconfirmed(t *testing.T, r *apitest.Rig, ack string) (raw string, re
 func TestWaitingRequestsAreBounded(t *testing.T) {
 	node, err := cluster.Open(t.Context(), cluster.Config{
 		Name: "a", DataDir: t.TempDir(), VersionWait: time.Minute, Logger: slog.New(slog.DiscardHandler),
+		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/revoke"
+	"rescind/internal/testing/fixtures"
 )
 
 var _ httpapi.Node = (*cluster.Node)(nil)
@@ -23,7 +24,10 @@ func TestOnARealNode(t *testing.T) {
 
 func testOnARealNode(t *testing.T) {
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
-	node, err := cluster.Open(t.Context(), cluster.Config{Name: "a", DataDir: t.TempDir(), Logger: quiet})
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		Name: "a", DataDir: t.TempDir(), Logger: quiet,
+		EmptyUntil: fixtures.EmptyUntil(),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,7 +36,10 @@ func newRecordsRig(t *testing.T, only issuer.Only, clientRate float64) *recordsR
 	t.Helper()
 	quiet := slog.New(slog.DiscardHandler)
 	node := must(cluster.Open(t.Context(),
-		cluster.Config{DataDir: t.TempDir(), Logger: quiet, MaxRevocations: smallList}))
+		cluster.Config{
+			DataDir: t.TempDir(), Logger: quiet, MaxRevocations: smallList,
+			EmptyUntil: fixtures.EmptyUntil(),
+		}))
 	t.Cleanup(func() { node.Close() })
 	keys := must(signing.Generate())
 	own := must(issuer.New(

@@ -67,7 +67,7 @@ func (v *Verifier) diagnose(raw string, refusal *Error, findings []Finding) Diag
 		}
 		d.Found = t.quote(d.Claim, refusal)
 		d.Advice = cmp.Or(d.Advice, "the user must have logged in after the list's start time, which 'rescind status' "+
-			"shows; the list is kept in memory, and knows no earlier logout")
+			"shows; the list knows no earlier logout, and store.empty-until is only for a first deployment")
 	case refusal.Check == "revocation":
 		if i := slices.IndexFunc(findings, func(f Finding) bool { return f.Covers }); i >= 0 {
 			d = Diagnosis{findings[i].Name, findings[i].Value, findings[i].Why()}

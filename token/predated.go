@@ -19,9 +19,9 @@ func (v *Verifier) predatedError(t *Verified) error {
 	if t.hasIat {
 		// Warn here and not when the list starts, because only an older token shows that users are affected.
 		if seen := &t.issuer.seen.predated; !seen.Load() && !seen.Swap(true) {
-			v.config.Logger.Warn("refused a token that is older than the revocation list: after a total restart, or a "+
-				"first deployment without RESCIND_STORE_EMPTY_UNTIL, all users must log in again, and earlier suspensions "+
-				"are forgotten; keep one replica running, or add a store (docs/library/in-memory.md)",
+			v.config.Logger.Warn("refused a token that is older than the revocation list, so its user must log in again. "+
+				"store.empty-until (RESCIND_STORE_EMPTY_UNTIL) prevents that, but is only for a first deployment: after the "+
+				"loss of a list it undoes logouts, and suspensions must be repeated",
 				"iss", t.Token.Issuer)
 		}
 		return errPredated
@@ -29,7 +29,8 @@ func (v *Verifier) predatedError(t *Verified) error {
 	now, next := rescind.MillisOf(v.config.Now()), v.nextNoIatLog.Load()
 	if int64(now) >= next && v.nextNoIatLog.CompareAndSwap(next, int64(now.Add(logNoIatEvery))) {
 		v.config.Logger.Warn("refused a token without iat, which counts as issued before the revocation list was "+
-			"started, although it may come from a new login; add iat to the tokens", "iss", t.Token.Issuer)
+			"started, although it may come from a new login; add iat to the tokens, or at a first deployment set "+
+			"store.empty-until", "iss", t.Token.Issuer)
 	}
 	return errPredatedNoIat
 }

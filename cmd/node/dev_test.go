@@ -163,11 +163,12 @@ func TestDevLogKeepsOtherWarnings(t *testing.T) {
 	t.Parallel()
 	var logged strings.Builder
 	log := slog.New(devLog{slog.NewTextHandler(&logged, nil)}).With("node", "a")
-	log.Warn("the store is empty")
+	log.Warn("started an empty revocation list")
 	log.Warn("gossip: could not join a seed; trying again")
 	log.Warn("the disk is slow")
 	for _, want := range []string{
-		`INFO msg="the store is empty"`, `INFO msg="gossip: could not join`, `WARN msg="the disk is slow" node=a`,
+		`INFO msg="started an empty revocation list"`, `INFO msg="gossip: could not join`,
+		`WARN msg="the disk is slow" node=a`,
 	} {
 		if !strings.Contains(logged.String(), want) {
 			t.Errorf("the log lacks %s:\n%s", want, &logged)

@@ -9,8 +9,8 @@ import (
 
 // harmlessInDev holds the beginnings of the warnings that mean trouble in a deployment, but not in 'rescind dev'.
 var harmlessInDev = []string{
-	"the store is empty",            // The demo is meant to start without logouts.
-	"gossip: could not join a seed", // All nodes stop at once, and one of them may be joining another just then.
+	"started an empty revocation list", // The demo is meant to start without logouts.
+	"gossip: could not join a seed",    // All nodes stop at once, and one of them may be joining another just then.
 }
 
 // devLog logs the warnings of harmlessInDev at the level info.

@@ -319,7 +319,7 @@ func (tr *trial) makeBackup() (err error) {
 	}
 	earlier, err := cluster.Start(cluster.Config{
 		Cluster: cfg.Cluster.Name, Name: "earlier", Key: key, DataDir: tr.file(tr.user),
-		Logger: slog.New(slog.DiscardHandler),
+		Logger: slog.New(slog.DiscardHandler), EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {
 		return err

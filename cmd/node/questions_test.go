@@ -32,6 +32,7 @@ func startAppSite(t *testing.T, fields string) *appSite {
 http: {addr: "`+s.addr+`"}
 admin: {token-file: admin.token}
 data: {dir: "`+filepath.ToSlash(filepath.Join(s.dir, "data"))+`"}
+store: {empty-until: `+fixtures.EmptyUntilText()+`} # The application has issued tokens before.
 gossip: {bind: "127.0.0.1:0"}
 cluster: {alone: true}
 checks: {on-stale: serve} # The cluster is open.

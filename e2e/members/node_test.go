@@ -15,6 +15,7 @@ import (
 	"rescind/cluster"
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/httpapi/diagnosis"
+	"rescind/internal/testing/fixtures"
 )
 
 // nodeVariable makes the test binary a node. It holds a nodeConfig as JSON.
@@ -55,6 +56,7 @@ func runNode(config []byte) error {
 		ServeStale: true, // The cluster is open.
 		Bootstrap:  len(c.Join) == 0 && c.NATS == "",
 		Logger:     slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
+		EmptyUntil: fixtures.EmptyUntil(),
 	}
 	if c.Bind != "" {
 		cfg.Gossip = &cluster.Gossip{Bind: c.Bind, Advertise: c.Advertise, Join: c.Join}

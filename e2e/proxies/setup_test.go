@@ -115,6 +115,7 @@ func open(t testing.TB, name string, join []string) *cluster.Node {
 		Name: name, DataDir: t.TempDir(), JoinTimeout: time.Second, Bootstrap: join == nil, Logger: quiet,
 		Gossip:     &cluster.Gossip{Bind: "127.0.0.1:0", Join: join},
 		ServeStale: true, // Two nodes cannot be named members.
+		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -29,7 +29,7 @@ func startImportSite(t *testing.T) importSite {
 	s.write("app.yaml",
 		"- {issuer: app, issuer-aliases: [old], audience: api, hs256-secret-file: secret, refresh-window: 2h}\n")
 	s.serve(s.addr, "--gossip.bind", "127.0.0.1:0", "--admin.token-file", "admin.token", "--tokens.issuers", "app.yaml",
-		loneName, loneMember, onDisk, alone)
+		loneName, loneMember, onDisk, alone, firstDeployment())
 	return s
 }
 

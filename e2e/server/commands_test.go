@@ -117,17 +117,31 @@ func (c *cluster) backUpAndRestore(revoked *judge.Token) {
 
 	before := c.origin()
 	c.loseDisks()
-	revoked.Release()
+	site.Release(append(c.Good(), revoked)...)
 	c.Run(c.nodes...)
-	c.AwaitStatus(revoked, http.StatusOK, c.nodes...)
+	for _, n := range c.nodes {
+		c.awaitReply(n, "GET /v1/check", revoked.Raw, http.StatusUnauthorized, "predated")
+	}
+	c.says(1, "backup of another list", "", "backup", "all.rescind")
+	if c.read("all.rescind") != backup {
+		t.Error("the backup of the new list has replaced that of the lost one")
+	}
 
+	const large = 64 << 20
+	c.write("large.txt", strings.Repeat("x", large))
+	c.write("large.rescind", backup[:10]+strings.Repeat("x", large))
+	c.says(1, "not a backup", "", "restore", "large.txt")
+	c.says(1, "another cluster", "", "restore", "large.rescind")
 	c.write("cut.rescind", backup[:len(backup)-9])
 	c.write("forged.rescind", backup[:100]+string([]byte{^backup[100]})+backup[101:])
 	c.says(1, "cut off", "", "restore", "cut.rescind")
 	c.says(1, "damaged or forged", "", "restore", "forged.rescind")
 	c.says(1, "not a backup", "hello", "restore", "-")
 	c.says(0, "restored ", "", "restore", "all.rescind")
-	c.AwaitStatus(revoked, http.StatusUnauthorized, c.nodes...)
+	for _, n := range c.nodes {
+		c.awaitReply(n, "GET /v1/check", revoked.Raw, http.StatusUnauthorized, "revoked")
+	}
+	c.says(0, "wrote all.rescind", "", "backup", "all.rescind")
 	if c.origin() == before {
 		t.Error("the node has the identity of the one that the backup was taken of")
 	}

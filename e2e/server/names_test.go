@@ -30,7 +30,10 @@ func TestServeKeepsRevocationsAcrossChangesOfNames(t *testing.T) {
 		common := []string{
 			"--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token", "--tokens.issuers", "own.yaml",
 		}
-		member := []string{"--gossip.bind", "127.0.0.1:0", "--follow.listen", feed, "--follow.writes=allow", loneName, loneMember}
+		member := []string{
+			"--gossip.bind", "127.0.0.1:0", "--follow.listen", feed, "--follow.writes=allow",
+			loneName, loneMember, onDisk, alone, firstDeployment(),
+		}
 		running = []*launch.Process{
 			w.serve(nodes["member"], append(common, member...)...),
 			w.serve(nodes["follower"], append(common, "--cluster.follow", feed)...),

@@ -110,6 +110,9 @@ func (w workspace) serve(addr string, settings ...string) *launch.Process {
 	return p
 }
 
+// firstDeployment is the setting of a member whose tokens are older than its list.
+func firstDeployment() string { return "--store.empty-until=" + fixtures.EmptyUntilText() }
+
 // checkConfig runs 'rescind config check'.
 func (w workspace) checkConfig(settings ...string) launch.Result {
 	w.t.Helper()

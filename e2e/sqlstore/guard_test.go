@@ -39,7 +39,10 @@ var secret = []byte("0123456789abcdefghijklmnopqrstuvwxyz")
 
 // openGuard opens a guard as an application does, with the cluster key and the given variables.
 func openGuard(t testing.TB, db *sql.DB, variables ...string) (*guard.Guard, *logbook, error) {
-	environ := map[string]string{"RESCIND_CLUSTER_KEY": base64.StdEncoding.EncodeToString(clusterKey)}
+	environ := map[string]string{
+		"RESCIND_CLUSTER_KEY":       base64.StdEncoding.EncodeToString(clusterKey),
+		"RESCIND_STORE_EMPTY_UNTIL": fixtures.EmptyUntilText(), // The tokens of mint are a minute old.
+	}
 	for _, pair := range variables {
 		name, value, _ := strings.Cut(pair, "=")
 		environ[name] = value
@@ -129,7 +132,7 @@ func TestDrivers(t *testing.T) {
 			if err := g.UseOnce(t.Context(), link); err != nil && token.Status(err) != http.StatusServiceUnavailable {
 				t.Error(err)
 			}
-			if n := strings.Count(log.String(), "knows no earlier logout"); n != 1 {
+			if n := strings.Count(log.String(), "started an empty revocation list"); n != 1 {
 				t.Errorf("the first start warns %d times of the empty log:\n%s", n, log)
 			}
 			must(g, errors.Join(g.Close(), db.Ping()))(t)

@@ -3,10 +3,12 @@ package sqlstore
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"rescind"
 	"rescind/cluster"
 	"rescind/guard"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/recorded"
 	"rescind/internal/testing/sqltest"
 	"rescind/token"
@@ -48,12 +50,18 @@ func eachReleasedDump(t *testing.T, test func(*testing.T, *releasedTables)) {
 	})
 }
 
-// open starts a replica with the recorded settings.
+// open starts a replica with the recorded settings, and so without store.empty-until.
 func (r *releasedTables) open(t *testing.T) replica {
+	t.Helper()
+	return r.openWith(t, time.Time{})
+}
+
+func (r *releasedTables) openWith(t *testing.T, emptyUntil time.Time) replica {
 	t.Helper()
 	return open(t, r.database, func(c *cluster.Config) {
 		c.Key = r.facts.Key
 		c.MaxLifetime = recorded.Lifetime
+		c.EmptyUntil = emptyUntil
 	})
 }
 
@@ -88,7 +96,7 @@ func TestReleasedTablesOpenWhole(t *testing.T) {
 func TestReleasedClaimsAloneRefuseASecondUse(t *testing.T) {
 	eachReleasedDump(t, func(t *testing.T, r *releasedTables) {
 		admin(t, r.database, "DELETE FROM rescind_log")
-		n := r.open(t)
+		n := r.openWith(t, fixtures.EmptyUntil())
 		for i := range recorded.StrictUses {
 			if err := r.Consume(t, n, recorded.StrictID(i), rescind.Strict); !errors.Is(err, rescind.ErrConsumed) {
 				t.Errorf("a second use of token %d returns %v", i, err)

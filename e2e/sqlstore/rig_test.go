@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	_ "github.com/go-sql-driver/mysql"
 	_ "github.com/lib/pq"
@@ -117,8 +118,12 @@ func withGossip(seeds ...string) func(*cluster.Config) {
 func tryOpen(t testing.TB, db *sql.DB, changes ...func(*cluster.Config)) (replica, error) {
 	log := new(logbook)
 	cfg := cluster.Config{SQL: db, Key: clusterKey, Logger: log.logger()}
+	cfg.EmptyUntil = fixtures.EmptyUntil() // The tokens of tokenOf have no time of issue.
 	for _, change := range changes {
 		change(&cfg)
+	}
+	if cfg.Memory != nil {
+		cfg.EmptyUntil = time.Time{}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	defer cancel()

@@ -55,6 +55,8 @@ func (e entrance) tryOpen(t *testing.T, db *sql.DB, variables ...string) (guarde
 	environ := map[string]string{
 		"RESCIND_CLUSTER_KEY": base64.StdEncoding.EncodeToString(clusterKey),
 		"RESCIND_GOSSIP_OFF":  "true",
+
+		"RESCIND_STORE_EMPTY_UNTIL": fixtures.EmptyUntilText(), // The tokens of mint are a minute old.
 	}
 	for _, pair := range variables {
 		name, value, _ := strings.Cut(pair, "=")

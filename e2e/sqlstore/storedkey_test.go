@@ -37,6 +37,8 @@ type program struct {
 	variables []string
 	secret    []byte
 	lifetime  time.Duration
+
+	refusesOlder bool // The program has no store.empty-until.
 }
 
 var (
@@ -69,6 +71,9 @@ func (p program) tryStart(t *testing.T, db *sql.DB) (app, error) {
 			if value, isSet := strings.CutPrefix(pair, name+"="); isSet {
 				return value
 			}
+		}
+		if name == "RESCIND_STORE_EMPTY_UNTIL" && !p.refusesOlder { // The tokens of mint are a minute old.
+			return fixtures.EmptyUntilText()
 		}
 		return ""
 	}

@@ -162,6 +162,7 @@ func TestReaderInPython(t *testing.T) {
 		n, err := cluster.Open(t.Context(), cluster.Config{
 			DataDir: t.TempDir(), Cluster: "shop", Key: key, Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds},
 			Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, ServeStale: true,
+			EmptyUntil: fixtures.EmptyUntil(),
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -19,6 +19,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/guard"
 	"rescind/httpapi"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
@@ -41,7 +42,8 @@ func TestReaderNeverAcceptsMoreThanNodes(t *testing.T) {
 	key, quiet := bytes.Repeat([]byte("k"), 32), slog.New(slog.DiscardHandler)
 	node, err := cluster.Open(t.Context(), cluster.Config{
 		DataDir: t.TempDir(), Cluster: "logouts", Key: key, Logger: quiet,
-		Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},
+		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {
 		t.Fatal(err)

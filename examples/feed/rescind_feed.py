@@ -300,6 +300,10 @@ class Token:
         corrected = self._corrected_iat()
         return end > (self._iat or wall) + max_lifetime or corrected > max(self._iat, wall + MAX_SKEW)
 
+    def predates(self, start: int, max_lifetime: int) -> bool:
+        """Reports whether the token may be older than a list with this start time."""
+        return start > 1 and (self._corrected_iat() or self._exp - max_lifetime) < start
+
     def _time_of_issue(self, issued: int) -> int:
         if self._issuer.auth_time and self._login:
             issued = min(issued, max(self._login, self._session_issued))
@@ -466,6 +470,8 @@ class Feed:
                 return True
         except Malformed:
             return True
+        if ready and parsed.predates(self._list_start(), self._lifetime or 0):
+            return True
         for name in filter(self._covered, parsed.names()):
             if not self._narrowed(name) or any(map(self._covered, parsed.narrow_names(name, payload))):
                 return True
@@ -484,6 +490,12 @@ class Feed:
             if issuer.also_takes(iss):
                 return issuer
         return Issuer(identifier(iss))
+
+    def _list_start(self) -> int:
+        """Returns the time since which the list knows every revocation."""
+        start, creation = (self._records.get(self.digests.of("jti", "urn:rescind:retired-key", name))
+                           for name in ("list start", "list creation"))
+        return max(start[0] if start else 0, (1 << 43) - creation[0] if creation else 0)
 
     def _covered(self, name: Name) -> bool:
         for digests in filter(None, (self.digests, self._legacy)):

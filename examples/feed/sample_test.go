@@ -9,6 +9,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/follow/stream"
+	"rescind/internal/testing/fixtures"
 )
 
 // runSample prints the sample's status for a token that nobody has revoked: before the reader's start, while it reads,
@@ -41,6 +42,7 @@ func TestSampleRefusesWhileItIsCutOff(t *testing.T) {
 	key := []byte(strings.Repeat("k", 32))
 	node, err := cluster.Open(t.Context(), cluster.Config{
 		DataDir: t.TempDir(), Cluster: "shop", Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {
 		t.Fatal(err)

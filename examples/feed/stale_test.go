@@ -28,8 +28,9 @@ func TestReaderLeavesAStaleMember(t *testing.T) {
 	for _, name := range members {
 		n, err := cluster.Start(cluster.Config{
 			DataDir: t.TempDir(), Cluster: "shop", Key: key, Name: name, Members: members,
-			Gossip:    &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds},
-			Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+			Gossip:     &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds},
+			Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},
+			EmptyUntil: fixtures.EmptyUntil(),
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -27,7 +27,9 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 		return 0, fmt.Errorf("%w: this follower has not loaded a parent's revocations yet", rescind.ErrNotReady)
 	}
 	own := n.keys.Get()
-	options := backup.Options{KeyCheck: keys.Check(own.Digests), Legacy: n.set.LegacyUntil() != 0}
+	options := backup.Options{
+		KeyCheck: keys.Check(own.Digests), Created: n.replica.Creation().At, Legacy: n.set.LegacyUntil() != 0,
+	}
 	out, err := backup.NewFollowerWriter(w, own.BackupKey(), options)
 	if err != nil {
 		return 0, err

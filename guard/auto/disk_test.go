@@ -29,7 +29,7 @@ import (
 )
 
 func openMember(t *testing.T, cfg cluster.Config) *cluster.Node {
-	cfg.Logger = quiet
+	cfg.Logger, cfg.EmptyUntil = quiet, fixtures.EmptyUntil()
 	node := must(cluster.Open(t.Context(), cfg))
 	t.Cleanup(func() { node.Close() })
 	return node

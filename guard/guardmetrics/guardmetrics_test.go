@@ -13,6 +13,7 @@ import (
 	"rescind/guard/followguard"
 	"rescind/guard/guardmetrics"
 	"rescind/internal/engine"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
 
@@ -84,6 +85,7 @@ func TestFollowerOfAMemberWithADisk(t *testing.T) {
 		MaxLifetime: time.Hour,
 		Followers:   &engine.Followers{Listen: "127.0.0.1:0"},
 		Logger:      slog.New(slog.DiscardHandler),
+		EmptyUntil:  fixtures.EmptyUntil(),
 	})
 	check(t, err)
 	defer member.Close()

@@ -13,6 +13,7 @@ type settings struct {
 	cluster        string
 	isUnnamed      bool
 	key            []byte
+	emptyUntil     time.Time
 	maxRevocations int
 	onStale        string
 	maxStaleness   time.Duration
@@ -29,6 +30,7 @@ func readSettings(environ []string) (s settings, err error) {
 	s.isUnnamed = !r.Has(settingtext.ClusterName.Key)
 	s.cluster = opening.Take(r, settingtext.ClusterName)
 	keyFile := opening.Take(r, settingtext.KeyFile)
+	s.emptyUntil = opening.Take(r, settingtext.EmptyUntil)
 	s.maxRevocations = opening.Take(r, capacity)
 	s.onStale = opening.Take(r, settingtext.OnStale)
 	s.maxStaleness = opening.Take(r, settingtext.MaxStaleness)

@@ -70,6 +70,9 @@ func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// maxDiscarded limits how much of a refused file the node reads. It is the size of about 33 million revocations.
+const maxDiscarded = 1 << 30
+
 // PostBackup merges the backup in the request body into the node's revocations.
 func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
 	var restore func(context.Context, io.Reader) (engine.Restored, error)
@@ -86,7 +89,11 @@ func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	control := http.NewResponseController(w)
-	done, err := restore(r.Context(), slowReader{r.Body, control})
+	body := slowReader{r.Body, control}
+	done, err := restore(r.Context(), body)
+	if err != nil { // A client that is still sending would get a reset connection in place of the answer.
+		_, _ = io.CopyN(io.Discard, body, maxDiscarded)
+	}
 	control.SetWriteDeadline(time.Now().Add(bulkIdle))
 	if err != nil {
 		return refusedBackup(err)

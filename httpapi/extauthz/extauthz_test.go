@@ -28,6 +28,7 @@ import (
 	"rescind/cluster"
 	"rescind/httpapi"
 	"rescind/httpapi/forwardauth"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
@@ -51,7 +52,10 @@ type rig struct {
 func newRig(t testing.TB, options ...grpc.ServerOption) *rig {
 	t.Helper()
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
-	node, err := cluster.Open(t.Context(), cluster.Config{Name: "a", DataDir: t.TempDir(), Logger: quiet})
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		Name: "a", DataDir: t.TempDir(), Logger: quiet,
+		EmptyUntil: fixtures.EmptyUntil(),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -92,7 +92,7 @@ func frozenNode(t *testing.T, now rescind.Millis) *engine.Node {
 	t.Helper()
 	node, err := drivers.Open(t.Context(), engine.Config{
 		DataDir: t.TempDir(), Cluster: clusterName, Key: clusterKey, Logger: slog.New(slog.DiscardHandler),
-		Followers: &engine.Followers{Listen: "127.0.0.1:0"}, Now: now.Time,
+		Followers: &engine.Followers{Listen: "127.0.0.1:0"}, Now: now.Time, EmptyUntil: now.Time().Add(time.Hour),
 	})
 	if err != nil {
 		t.Fatal(err)

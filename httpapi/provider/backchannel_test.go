@@ -15,6 +15,7 @@ import (
 	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/provider"
+	"rescind/internal/testing/fixtures"
 )
 
 func TestBackchannelLogoutOfASession(t *testing.T) {
@@ -211,6 +212,7 @@ func TestBackchannelLogoutOnceInTheCluster(t *testing.T) {
 			Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
 			ServeStale: true, // Two disks are an open cluster.
 			Logger:     slog.New(slog.DiscardHandler),
+			EmptyUntil: fixtures.EmptyUntil(),
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -21,6 +21,7 @@ import (
 	"rescind/guard"
 	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -186,6 +187,7 @@ func TestLogoutEndsARefreshTokenWhereverItIsSent(t *testing.T) {
 	key := bytes.Repeat([]byte{7}, 32)
 	member := must(cluster.Open(t.Context(), cluster.Config{
 		DataDir: t.TempDir(), Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, Logger: quiet,
+		EmptyUntil: fixtures.EmptyUntil(),
 	}))
 	defer member.Close()
 	child := must(follower.Open(t.Context(), follower.Config{
@@ -258,7 +260,10 @@ func TestOldRefreshTokenOfTheOwnIssuerEndsNoLaterLogin(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) {
 				ctx := t.Context()
-				node := must(cluster.Open(ctx, cluster.Config{DataDir: dir, Logger: quiet}))
+				node := must(cluster.Open(ctx, cluster.Config{
+					DataDir: dir, Logger: quiet,
+					EmptyUntil: fixtures.EmptyUntil(),
+				}))
 				defer node.Close()
 				own := must(issuer.New(issuer.Config{
 					Issuer: "https://own.example", Keys: must(signing.Generate()), Checker: node, Revoker: node,

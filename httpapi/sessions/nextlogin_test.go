@@ -11,6 +11,7 @@ import (
 	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
 	"rescind/httpapi/oauth"
+	"rescind/internal/testing/fixtures"
 	"rescind/token/issuer"
 )
 
@@ -19,7 +20,10 @@ func midSecond(t *testing.T, test func(*testing.T, *apitest.Rig)) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(300 * time.Millisecond)
-		node := must(cluster.Open(t.Context(), cluster.Config{DataDir: dir, Logger: quiet}))
+		node := must(cluster.Open(t.Context(), cluster.Config{
+			DataDir: dir, Logger: quiet,
+			EmptyUntil: fixtures.EmptyUntil(),
+		}))
 		defer node.Close()
 		test(t, apitest.New(t, func(c *httpapi.Config) {
 			c.Node, c.Verifier, c.Providers = node, apitest.NewVerifier(t, node), apitest.LogoutsFor(apitest.RelyingParty)

@@ -339,6 +339,7 @@ func TestEveryNodePublishesTheSameList(t *testing.T) {
 			Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
 			ServeStale: true, // Two disks are an open cluster.
 			Logger:     slog.New(slog.DiscardHandler),
+			EmptyUntil: fixtures.EmptyUntil(),
 		})
 		if err != nil {
 			t.Fatal(err)

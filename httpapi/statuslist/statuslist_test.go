@@ -6,12 +6,16 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
 func BenchmarkList(b *testing.B) {
 	node, err := cluster.Open(b.Context(),
-		cluster.Config{Name: "a", DataDir: b.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+		cluster.Config{
+			Name: "a", DataDir: b.TempDir(), Logger: slog.New(slog.DiscardHandler),
+			EmptyUntil: fixtures.EmptyUntil(),
+		})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -158,6 +158,16 @@ func (t *ackTracker) Enter(w *ackWaiter, seq uint64) {
 	t.last = seq
 }
 
+// Skip notes that the count records up to the sequence number last have no waiter. Their delay is not measured.
+func (t *ackTracker) Skip(last uint64, count int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i := range uint64(count) {
+		t.started[(last-i)%uint64(len(t.started))] = time.Time{}
+	}
+	t.last = last
+}
+
 // Rejoin registers a waiter for a record that this node has stored earlier, under the sequence number seq.
 func (t *ackTracker) Rejoin(w *ackWaiter, seq uint64) {
 	t.mu.Lock()
@@ -309,7 +319,11 @@ func (t *ackTracker) measure(a gossip.PeerAck, now time.Time, window *telemetry.
 	}
 	own := t.windowOf(a.Origin)
 	for seq := from + 1; seq <= a.Seq; seq++ {
-		d := now.Sub(t.started[seq%uint64(len(t.started))])
+		started := t.started[seq%uint64(len(t.started))]
+		if started.IsZero() {
+			continue
+		}
+		d := now.Sub(started)
 		window.Observe(d)
 		if own != nil {
 			own.Observe(d)

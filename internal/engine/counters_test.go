@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"rescind"
 )
@@ -13,6 +14,8 @@ func TestFirstTransportIsCounted(t *testing.T) {
 	const revocations = 20
 	eachMode(t, func(t *testing.T, gossip, nats bool) {
 		r := newRig(t, 2, gossip, nats)
+		time.Sleep(time.Second) // Both nodes then have the creation record.
+		before := r.nodes[0].Status().Counters
 		for i := range revocations {
 			r.revoke(0, fmt.Sprint("first-", i), rescind.AckAll)
 		}
@@ -23,7 +26,8 @@ func TestFirstTransportIsCounted(t *testing.T) {
 			t.Errorf("%d applied: first by gossip %d, by NATS %d, after a repair at most %d",
 				c.Applied, c.FirstByGossip, c.FirstByNATS, c.Repairs)
 		}
-		if own := r.nodes[0].Status().Counters; own.FirstByGossip+own.FirstByNATS != 0 {
+		if own := r.nodes[0].Status().Counters; own.FirstByGossip != before.FirstByGossip ||
+			own.FirstByNATS != before.FirstByNATS {
 			t.Errorf("the origin counts its own: %+v", own)
 		}
 	})

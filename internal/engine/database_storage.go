@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
+	"rescind/gossip"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqllog"
 )
@@ -30,7 +31,20 @@ func (d *databaseBackend) load(
 	if err != nil {
 		return storedState{}, fmt.Errorf("load the revocations: %w", err)
 	}
-	return storedState{clock: d.Clock()}, nil
+	return storedState{clock: d.Clock(), isNew: !d.IsUsed()}, nil
+}
+
+// CloseGap is for a command that visits a database. If rows of the log are missing, CloseGap ends all tokens that have
+// been issued so far, and lets replicas start again. It reports whether there was such a gap.
+func CloseGap(ctx context.Context, n *Node) (hadGap bool, err error) {
+	d, hasDatabase := n.backend.(*databaseBackend)
+	if !hasDatabase || !d.HasGap() {
+		return false, nil
+	}
+	if err := n.endOlderTokens(ctx, func(*gossip.Core) error { return nil }); err != nil {
+		return true, err
+	}
+	return true, d.CloseGap(ctx, databaseList{node: n})
 }
 
 func (d *databaseBackend) loadingReason() Reason {

@@ -142,6 +142,7 @@ func (d *diskBackend) load(
 		return s, fmt.Errorf("load the revocations: %w", err)
 	}
 	d.clock = diskClock{s.clock}
+	s.isNew = !d.Identity().Complete
 	s.peers, err = d.Notes()
 	return s, err
 }

@@ -156,17 +156,18 @@ func quorumOf(q *gossip.Quorum) *Quorum {
 // AcceptLoss implements [rescind/cluster.Node.AcceptLoss].
 func (n *Node) AcceptLoss(ctx context.Context) error {
 	var refused error
-	err := n.loop.do(ctx, func(c *gossip.Core) error {
+	err := n.endOlderTokens(ctx, func(c *gossip.Core) error {
 		refused = c.AcceptLoss()
-		return nil
+		return refused
 	})
 	switch {
-	case err != nil:
-		return fmt.Errorf("accept the loss: %w", err)
 	case refused != nil:
 		return &rescind.InvalidError{Field: "accept-loss", Problem: refused.Error()}
+	case err != nil:
+		return fmt.Errorf("accept the loss: %w", err)
 	}
-	n.log.Warn("an administrator accepted the loss of the revocations that only the lost data directories held")
+	n.log.Warn("an administrator accepted the loss of the revocations that only the lost data directories held, so all " +
+		"older tokens are refused; repeat recent suspensions")
 	return nil
 }
 

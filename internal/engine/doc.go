@@ -21,6 +21,7 @@
 //	writer         revoke.go     adds a record to the set, and has it stored and replicated
 //	writePlan      plan.go       for whom a write waits, and until when
 //	oneTimeTokens  onetime.go    Consume, with doubleuse.go
+//	listCreator    creation.go   gives a new list its start time
 //	followerFeed   followers.go  serves followers
 //	monitor        monitor.go    measurements and warnings for Status, with memberlog.go
 //	loop           loop.go       the one goroutine that drives the protocol, a gossip.Core

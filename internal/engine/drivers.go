@@ -95,6 +95,7 @@ type Stream interface {
 	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]durable.Watermark, error)
 	Follow(ctx context.Context, merge func(rescind.Record), holding iter.Seq[rescind.Record], held func())
 	Clock() (durable.Clock, error)
+	KeepsCreation() bool
 
 	Commit(ctx context.Context, b durable.Batch) error
 	KeepClock(c durable.Clock) error

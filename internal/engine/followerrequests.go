@@ -90,6 +90,8 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 	case recordfmt.IsLegacy(r): // Some nodes cannot read the format of release 0.1 and would be locked out.
 		return &rescind.InvalidError{Field: "digest",
 			Problem: "has issuer bits that are reserved for release 0.1"}
+	case f.replica.IsCreation(r): // A follower could otherwise remove the list's start time.
+		return &rescind.InvalidError{Field: "digest", Problem: "is reserved for the list's creation record"}
 	case r.ExpiresAt > latest:
 		return &rescind.InvalidError{Field: "expires_at", Problem: fmt.Sprintf(
 			"lies more than the members' maximum token lifetime of %v ahead; set the same one on members and followers",
@@ -159,7 +161,7 @@ func (f followerRequests) validateAndConsume(ctx context.Context, u *follow.Use)
 func (f followerRequests) checkUsable(u *follow.Use) error {
 	// Read the node's readiness and staleness first, and look up the token in the set afterwards. In the opposite order,
 	// the node could catch up between the two steps. The result of an outdated lookup would then be treated as current.
-	nodeErr := f.replica.Usable(&rescind.Token{}, u.Digests[0])
+	nodeErr := f.replica.Usable(&rescind.Token{IssuedAt: u.IssuedAt, ExpiresAt: u.ExpiresAt}, u.Digests[0])
 	for i, d := range u.Digests {
 		if i > 0 && d.Scope() == rescind.ScopeJTI {
 			d = recordfmt.ToLegacy(d)

@@ -230,7 +230,7 @@ func testStreamGoneForAWhile(t *testing.T) {
 	r.refused("meanwhile") // by gossip
 	r.refused("before")
 	for _, n := range r.nodes {
-		if v := n.Check(rescind.Token{Issuer: iss, ID: "another"}); v != rescind.Valid {
+		if v := n.Check(tokenOf("another")); v != rescind.Valid {
 			t.Errorf("a check without a server: %v", v)
 		}
 	}
@@ -308,7 +308,7 @@ func testAloneWithTheLog(t *testing.T) {
 	n := r.start(0)
 	fixtures.Eventually(t, "ready", n.life.isReady)
 	r.refused("before")
-	if v := n.Check(rescind.Token{Issuer: iss, ID: "another"}); v != rescind.Valid {
+	if v := n.Check(tokenOf("another")); v != rescind.Valid {
 		t.Errorf("a check of a node that is alone: %v", v)
 	}
 	s := n.Staleness()
@@ -323,7 +323,7 @@ func testAloneWithTheLog(t *testing.T) {
 		s := n.Staleness()
 		return !s.Known || s.Bound > 12*time.Second
 	})
-	if v := n.Check(rescind.Token{Issuer: iss, ID: "another"}); v != rescind.Stale {
+	if v := n.Check(tokenOf("another")); v != rescind.Stale {
 		t.Errorf("a check without the stream for so long: %v", v)
 	}
 	r.serve()
@@ -369,6 +369,12 @@ func testRestartBesideAPeerAfterAPurge(t *testing.T) {
 // purge empties the log's stream, as an operator may.
 func purge(t *testing.T, url string) {
 	t.Helper()
+	withStream(t, url, func(_ jetstream.JetStream, s jetstream.Stream) error { return s.Purge(t.Context()) })
+}
+
+// withStream does an operator's work on the log's stream.
+func withStream(t *testing.T, url string, work func(jetstream.JetStream, jetstream.Stream) error) {
+	t.Helper()
 	conn, err := nats.Connect(url, nats.SetCustomDialer(virtualDialer{}))
 	if err != nil {
 		t.Fatal(err)
@@ -382,7 +388,7 @@ func purge(t *testing.T, url string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Purge(t.Context()); err != nil {
+	if err := work(js, s); err != nil {
 		t.Fatal(err)
 	}
 }

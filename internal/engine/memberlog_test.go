@@ -46,7 +46,7 @@ func TestAFirstStartLogsNoWarningAndNoRevocation(t *testing.T) {
 		first := r.addLogged(asGuard)
 		r.settle()
 		first.wantLines(t, 0, "level=WARN")
-		first.wantLines(t, 1, "the store is empty")
+		first.wantLines(t, 1, "started an empty revocation list")
 		r.addLogged(asGuard).wantLines(t, 1, "msg=loaded", "revocations=0")
 
 		r.revoke(0, "a", rescind.AckDefault)

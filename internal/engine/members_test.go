@@ -151,26 +151,35 @@ func testNamedAcceptLoss(t *testing.T) {
 	r := named(t, true, false)
 	r.revoke(0, "a", rescind.AckLocal)
 	r.refused("a")
-	for i := range r.nodes {
-		r.stop(i)
-	}
+	r.stop(0)
+	r.revoke(1, "lost", rescind.AckMajority)
+	lost, start := minted("lost"), r.nodes[1].ListStart()
 	for _, i := range []int{1, 2} {
+		r.stop(i)
 		if err := os.RemoveAll(r.cfgs[i].DataDir); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for i := range r.nodes {
+		emptyForAnHour(&r.cfgs[i]) // The setting undoes no accepted loss.
 		r.start(i)
 	}
 	always(t, 2*time.Second, rescind.Unknown, r.nodes[1], r.nodes[2])
-	if err := r.nodes[0].AcceptLoss(t.Context()); err == nil {
+	if err := r.nodes[0].AcceptLoss(t.Context()); err == nil || r.nodes[0].ListStart().After(start) {
 		t.Error("a member that counts accepts a loss")
 	}
 	if err := r.nodes[1].AcceptLoss(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	next := minted("the next login")
 	for _, n := range r.nodes {
-		fixtures.Eventually(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
+		fixtures.Eventually(t, "ready", func() bool {
+			if n.Check(lost) == rescind.Valid {
+				t.Fatalf("%s accepts a token whose logout was lost", n.cfg.Name)
+			}
+			return n.Check(next) == rescind.Valid
+		})
+		wantVerdict(t, n, lost, rescind.Predated)
 	}
 	r.refused("a")
 }

@@ -40,7 +40,7 @@ func (m *memoryBackend) pendingHandOver(_ context.Context, since time.Duration) 
 
 // leave logs a warning if the list, or some of its records, end with this replica.
 func (m *memoryBackend) leave(ctx context.Context) error {
-	if v := m.state.latest(); v == nil || v.listStart == 0 {
+	if v := m.state.latest(); v == nil || !m.node.loop.core.Synced() {
 		return nil
 	}
 	switch m.awaitSuccessor(ctx) {
@@ -56,7 +56,7 @@ func (m *memoryBackend) leave(ctx context.Context) error {
 
 func (m *memoryBackend) warnOfLostList() {
 	effect := "all users must log in again"
-	if until := m.cfg.Memory.EmptyUntil; m.cfg.Now().Before(until) {
+	if until := m.cfg.EmptyUntil; m.cfg.Now().Before(until) {
 		effect = "logged-out tokens will pass again if a replica starts before store.empty-until (" +
 			until.UTC().Format(time.RFC3339) + "), and otherwise " + effect
 	}
@@ -65,7 +65,7 @@ func (m *memoryBackend) warnOfLostList() {
 		cure = "on disk (RESCIND_DATA_DIR, for which a guard must be opened with package rescind/guard/auto)"
 	}
 	m.log.Warn("the last known replica with the revocation list is stopping, so the list is lost: "+effect+
-		"; suspensions are forgotten; a store that starts empty after this accepts logged-out tokens",
+		"; suspensions are forgotten",
 		"cure", "keep the list in a database (guard.Config.DB, or store.url for 'rescind serve'), or "+cure)
 }
 

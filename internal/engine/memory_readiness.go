@@ -9,7 +9,7 @@ import (
 )
 
 func (m *memoryBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
-	cfg.Memory = &gossip.Memory{EmptyUntil: rescind.MillisOf(m.cfg.Memory.EmptyUntil)}
+	cfg.Memory = &gossip.Memory{EmptyUntil: rescind.MillisOf(m.cfg.EmptyUntil)}
 	core, err := m.openCluster.newCore(cfg)
 	if err == nil && m.cfg.isStandalone() {
 		core.MarkFirstNode()
@@ -51,16 +51,16 @@ func (m *memoryBackend) decideReady(core *gossip.Core, v *view) (reasons []Reaso
 	m.logListStart(v)
 	now := m.state.now()
 	if !m.state.isReady() && rescind.MillisOf(now) < v.listStart {
-		return []Reason{{ReasonLoading, "waiting for the start time of the revocation list"}}, false
+		return []Reason{reasonBeforeStart}, false
 	}
 	if !m.state.life.hasBeenReady() && (m.announcedAt == 0 || !v.isIntroduced(m.announcedAt)) {
 		return []Reason{because(ReasonSynchronising, "waiting until all replicas include this one in their logouts")}, false
 	}
 	m.problems.warnIfNearlyFull(v, m.cfg.MaxMembers)
 	reasons = m.problems.withList(v.at, v.count)
-	if until := m.cfg.Memory.EmptyUntil; now.Before(until) {
+	if until := m.cfg.EmptyUntil; now.Before(until) {
 		reasons = append(reasons, because(ReasonEmptyUntil, "store.empty-until is set: until %s, a restart of all "+
-			"replicas undoes logouts (in Go: cluster.Config.Memory.EmptyUntil)", until.UTC().Format(time.RFC3339)))
+			"replicas undoes logouts (in Go: cluster.Config.EmptyUntil)", until.UTC().Format(time.RFC3339)))
 	}
 	return reasons, true
 }

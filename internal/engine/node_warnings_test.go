@@ -1,13 +1,11 @@
 package engine
 
 import (
-	"strings"
 	"testing"
 	"time"
 )
 
-// The nodes are configured as those of 'rescind dev', and start and stop together. Their only warning is that the store
-// is empty.
+// The nodes are configured as those of 'rescind dev', and start and stop together.
 func TestHealthyClusterWarnsOfNothing(t *testing.T) {
 	inVirtualTimeWithNATS(t, testHealthyClusterWarnsOfNothing)
 }
@@ -24,9 +22,7 @@ func testHealthyClusterWarnsOfNothing(t *testing.T) {
 	time.Sleep(time.Minute)
 	r.stopTogether(0, 1, 2)
 
-	for line := range strings.Lines(log.take()) {
-		if !strings.Contains(line, "the store is empty") {
-			t.Error(line)
-		}
+	if logged := log.take(); logged != "" {
+		t.Error(logged)
 	}
 }

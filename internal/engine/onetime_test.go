@@ -223,7 +223,7 @@ func testDoubleUseFromBeforeARestart(t *testing.T) {
 	for i, name := range []string{"a", "b"} {
 		r.cfgs = append(r.cfgs, Config{
 			Name: name, DataDir: filepath.Join(r.dir, name), Logger: quiet, OnDoubleUse: reported.add,
-			Gossip: &Gossip{Bind: "127.0.0.1:0"}, JoinTimeout: 10 * time.Millisecond,
+			Gossip: &Gossip{Bind: "127.0.0.1:0"}, JoinTimeout: 10 * time.Millisecond, EmptyUntil: fixtures.EmptyUntil(),
 		})
 		r.nodes = append(r.nodes, nil)
 		if i == 0 {
@@ -423,6 +423,7 @@ func testStrictEmbedded(t *testing.T) {
 		n, err := Open(t.Context(), Config{
 			Name: "alone", DataDir: dir, Logger: quiet, JoinTimeout: 10 * time.Millisecond,
 			NATS: &NATS{Embed: embeddedInProcess{t: t}}, OneTime: &OneTime{Buckets: 2},
+			EmptyUntil: time.Now().Add(time.Hour),
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -85,7 +85,7 @@ const (
 	// node stays ready.
 	ReasonOutOfTouch ReasonKind = "out-of-touch"
 
-	// ReasonEmptyUntil means that Memory.EmptyUntil has not passed yet, so a restart of all nodes undoes logouts. The
+	// ReasonEmptyUntil means that Config.EmptyUntil has not passed yet, so a restart of all nodes undoes logouts. The
 	// node stays ready.
 	ReasonEmptyUntil ReasonKind = "empty-until"
 

@@ -50,7 +50,7 @@ func testAWithdrawnIssuerFreesCapacity(t *testing.T) {
 				t.Errorf("node %d says %v of %+v", i, v, token)
 			}
 		}
-		if v := n.Check(rescind.Token{Issuer: iss, ID: "free"}); v != rescind.Valid {
+		if v := n.Check(rescind.Token{Issuer: iss, ID: "free", IssuedAt: rescind.MillisOf(time.Now())}); v != rescind.Valid {
 			t.Errorf("node %d says %v of a token of another issuer", i, v)
 		}
 	}

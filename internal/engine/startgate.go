@@ -59,7 +59,7 @@ func (g *startGate) isInUse() bool { return g.usedSince != 0 }
 
 // startRecords implements gossip.Store.StartRecords.
 func (g *startGate) startRecords(start rescind.Millis) []rescind.Record {
-	isLater := start > max(g.replica.StoredStart(), g.usedSince)
+	isLater := start > max(g.replica.Start(), g.usedSince)
 	if g.isInUse() && isLater && !g.hasEndedTokensBefore(start) {
 		g.refused = start
 		g.refusedAt = steady()

@@ -51,6 +51,11 @@ type storedState struct {
 	watermarks []durable.Watermark
 	peers      []durable.Note
 	clock      durable.Clock
+
+	// isNew is true if the storage shows no sign of a list. It still holds a list if one of earlierWriters has served
+	// it without storing a record.
+	isNew          bool
+	earlierWriters []gossip.Origin
 }
 
 // keyCheck returns a fingerprint of the key with which the node hashes token identifiers into digests. That key is

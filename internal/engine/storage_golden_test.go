@@ -28,7 +28,7 @@ var goldenTokens = map[rescind.Scope]rescind.Token{
 var goldenOneTime = rescind.Token{Issuer: iss, ID: "once", ExpiresAt: rescind.MillisOf(goldenDay.Add(time.Hour))}
 
 // goldenRig starts the first n of three named members in dir, or with n = 1 a node that is alone.
-func goldenRig(t *testing.T, dir string, n int, at time.Time) *rig {
+func goldenRig(t *testing.T, dir string, n int, at time.Time, changes ...func(*Config)) *rig {
 	began := time.Now()
 	r := &rig{t: t, nodes: make([]*Node, n)}
 	for i, name := range threeNames[:n] {
@@ -38,6 +38,9 @@ func goldenRig(t *testing.T, dir string, n int, at time.Time) *rig {
 		}
 		if n > 1 {
 			cfg.Members, cfg.Gossip = threeNames, &Gossip{Bind: "127.0.0.1:0"}
+		}
+		for _, change := range changes {
+			change(&cfg)
 		}
 		r.cfgs = append(r.cfgs, cfg)
 		r.start(i)
@@ -60,7 +63,7 @@ func TestGoldenFolderAndBackup(t *testing.T) {
 }
 
 func writeGolden(t *testing.T, dir string) {
-	r := goldenRig(t, dir, 3, goldenDay)
+	r := goldenRig(t, dir, 3, goldenDay, func(c *Config) { c.EmptyUntil = goldenDay.Add(time.Minute) })
 	mustConsume(t, r.nodes[0], goldenOneTime, rescind.Available)
 	for scope, token := range goldenTokens {
 		key := rescind.Key{Scope: scope, Issuer: token.Issuer}
@@ -88,6 +91,10 @@ func readGolden(t *testing.T, dir string) {
 			if token.IssuedAt = rescind.MillisOf(goldenDay); n.Check(token) != rescind.Revoked {
 				t.Errorf("from the %s, the revocation of scope %v is missing", from, scope)
 			}
+		}
+		unrevoked := rescind.Token{Issuer: iss, Subject: "bob", IssuedAt: rescind.MillisOf(goldenDay)}
+		if v := n.Check(unrevoked); from == "folder" && v != rescind.Valid {
+			t.Errorf("after the upgrade, a token from before is %v", v)
 		}
 		again := rescind.Token{Issuer: iss, Subject: "alice", IssuedAt: rescind.MillisOf(later)}
 		if v := n.Check(again); v != rescind.Valid {

@@ -100,7 +100,7 @@ func TestDiskIsPrunedAcrossRestarts(t *testing.T) {
 		cfg.DataDir = runFor(t, cfg, 50*time.Minute, true, func(n *Node) { fillList(t, n) })
 		for run := 1; run <= 16; run++ {
 			cfg.DataDir = runFor(t, cfg, 50*time.Minute, true, func(n *Node) {
-				stored := 0
+				stored := -1 // The creation record stays.
 				if _, err := n.backend.(*diskBackend).Disk.(recordLoader).Load(0, func(rescind.Record) { stored++ }); err != nil {
 					t.Fatal(err)
 				}

@@ -234,16 +234,3 @@ func (t *takeover) explainSearch() Reason {
 			"(in Go: cluster.Config.Gossip.Join, Config.Bootstrap)", result.obstacle)
 	}
 }
-
-// logIfEmpty logs that a new store holds no records. That is a warning if the settings name a place with peers, whose
-// list this node may have missed. The loop calls logIfEmpty just before the node becomes ready.
-func (t *takeover) logIfEmpty(records int) {
-	if !t.store.New || records > 0 || t.state.life.hasBeenReady() {
-		return
-	}
-	log := t.log.Info
-	if t.cfg.expectsPeers() {
-		log = t.log.Warn
-	}
-	log("the store is empty, so this node knows no earlier logout; that is normal at the first deployment")
-}

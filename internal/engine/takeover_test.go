@@ -7,10 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -81,7 +79,7 @@ func testBackupCarriesTheStartTime(t *testing.T) {
 	if _, err := old.Backup(t.Context(), &backup); err != nil {
 		t.Fatal(err)
 	}
-	disk := Config{Name: "disk", DataDir: t.TempDir()}
+	disk := Config{Name: "disk", DataDir: t.TempDir(), EmptyUntil: fixtures.EmptyUntil()}
 	for _, cfg := range []Config{disk, {Name: "memory", Memory: &Memory{EmptyUntil: time.Now().Add(time.Hour)}}} {
 		n := startNode(t, cfg)
 		fixtures.Eventually(t, "ready", n.life.isReady)
@@ -247,28 +245,14 @@ func TestNewStoreWaitsForASettledList(t *testing.T) {
 	})
 }
 
-// warningCounter counts the log's warnings about an empty store.
-type warningCounter struct{ atomic.Int64 }
-
-func (c *warningCounter) Write(line []byte) (int, error) {
-	c.Add(int64(bytes.Count(line, []byte("knows no earlier logout"))))
-	return len(line), nil
-}
-
 func TestNewStoresWaitWhileASeedFails(t *testing.T) {
 	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
 		silent, closeSeed := silentSeed(t)
-		var warnings warningCounter
-		cfg := member("a", silent)
-		cfg.Logger = slog.New(slog.NewTextHandler(&warnings, nil))
-		a := startNode(t, cfg)
+		a := startNode(t, member("a", silent))
 		b := startNode(t, member("b", silent, a.GossipAddr()))
 		staysUnready(t, "may be running: "+silent, a, b)
 		closeSeed()
 		fixtures.Eventually(t, "ready", func() bool { return a.life.isReady() && b.life.isReady() })
-		if a.Close(); warnings.Load() != 1 {
-			t.Errorf("got %d warnings about the empty store, want 1", warnings.Load())
-		}
 	})
 }
 

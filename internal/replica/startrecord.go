@@ -7,12 +7,31 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// startKey names the record that carries the start time of a list in memory into stores, followers and backups. The
-// record's IssuedBefore is the start time. Records merge by maximum, so a stored start time never moves back. The
-// key reuses the issuer name of retired keys, because earlier releases warn of an unknown issuer name.
+// Start returns the start time that the set's records state, or 0. The node passes it to SetListStart.
+func (r *Replica) Start() rescind.Millis { return max(r.Creation().Start, r.StoredStart()) }
+
+// Creation returns the content of the list's creation record, or the zero value if the set has none.
+func (r *Replica) Creation() recordfmt.Creation {
+	record, isHeld := r.set.Lookup(r.creation)
+	if !isHeld {
+		return recordfmt.Creation{}
+	}
+	return recordfmt.CreationOf(record)
+}
+
+// CreationRecord returns c as a record of this list.
+func (r *Replica) CreationRecord(c recordfmt.Creation) rescind.Record { return c.Record(r.creation) }
+
+// IsCreation reports whether record is the list's creation record.
+func (r *Replica) IsCreation(record rescind.Record) bool { return record.Digest == r.creation }
+
+// startKey names the record of a start time that nothing undoes: that of a list in memory which a store or a backup has
+// taken, or the time at which an operator has accepted a loss. The record's IssuedBefore is the start time. Records
+// merge by maximum, so that time never moves back. The key reuses the issuer name of retired keys, because earlier
+// releases warn of an unknown issuer name.
 var startKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: recordfmt.RetiredKeyIssuer, ID: "list start"}
 
-// StoredStart returns the start time that the set holds as a record, or 0. The node passes it to SetListStart.
+// StoredStart returns the start time that the set holds under startKey, or 0.
 func (r *Replica) StoredStart() rescind.Millis {
 	record, _ := r.set.Lookup(r.Digest(startKey))
 	return record.IssuedBefore

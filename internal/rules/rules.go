@@ -35,7 +35,7 @@ const (
 	AckInMemory         rescind.Ack = 1
 	ForgetAfterInMemory             = 30 * time.Second
 
-	// MaxEmptyFor limits how far Memory.EmptyUntil may be ahead, so that the setting cannot stay in effect unnoticed.
+	// MaxEmptyFor limits how far Config.EmptyUntil may be ahead, so that the setting cannot stay in effect unnoticed.
 	MaxEmptyFor = 7 * 24 * time.Hour
 )
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -84,6 +85,10 @@ func openGuard(
 
 func guardConfig(db *sql.DB, signer *fixture.Signer, environ []string) guard.Config {
 	cfg := guard.Config{Lifetime: fixture.TokenLifetime, DB: db, Logger: fixture.Quiet}
+	if db != nil { // Some benchmarks mint their tokens before they start a replica.
+		firstDeployment := "RESCIND_STORE_EMPTY_UNTIL=" + time.Now().Add(time.Hour).Format(time.RFC3339)
+		environ = append(slices.Clip(environ), firstDeployment)
+	}
 	cfg.Getenv = func(name string) string { return lookUpVariable(environ, name) }
 	if cfg.Secret, _ = signer.Public.([]byte); cfg.Secret == nil {
 		cfg.Issuer = signer.Trust

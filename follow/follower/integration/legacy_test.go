@@ -16,6 +16,7 @@ import (
 	"rescind/gossip/transport"
 	"rescind/internal/keys"
 	"rescind/internal/storage/backup"
+	"rescind/internal/testing/fixtures"
 )
 
 var legacySecret = bytes.Repeat([]byte{7}, 32)
@@ -53,7 +54,8 @@ func firstReleaseBackup(t *testing.T, used, revoked rescind.Token) *bytes.Buffer
 func openLegacyMember(t *testing.T) *cluster.Node {
 	n, err := cluster.Open(t.Context(), cluster.Config{
 		Cluster: "c", Name: "member", Key: legacySecret, DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
-		Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},
+		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {
 		t.Fatal(err)

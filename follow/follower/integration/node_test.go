@@ -55,7 +55,8 @@ func members(t *testing.T, count int) (nodes []*cluster.Node, parents []string) 
 	for i := range count {
 		cfg := cluster.Config{
 			Name: fmt.Sprint("m", i+1), Key: secret, DataDir: t.TempDir(), Logger: quiet, Bootstrap: i == 0,
-			Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+			Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},
+			EmptyUntil: fixtures.EmptyUntil(),
 		}
 		if count > 1 {
 			cfg.Gossip = &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds}

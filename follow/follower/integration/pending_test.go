@@ -25,6 +25,7 @@ func loneMember(t *testing.T, change func(*cluster.Config)) *cluster.Node {
 	t.Helper()
 	cfg := cluster.Config{
 		Name: "m", Key: secret, DataDir: t.TempDir(), Logger: quiet, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		EmptyUntil: fixtures.EmptyUntil(),
 	}
 	if change != nil {
 		change(&cfg)

@@ -87,6 +87,12 @@ func (r *recording) member(cfg cluster.Config) *cluster.Node {
 	return n
 }
 
+// firstDeployment returns the settings of a member whose new list accepts the recorded tokens. No test that opens a
+// recorded store needs them.
+func (r *recording) firstDeployment() cluster.Config {
+	return cluster.Config{EmptyUntil: r.Now().Add(time.Hour)}
+}
+
 // withFollower returns the member and a new follower of it, by a name for messages. A member in memory serves no
 // followers.
 func (r *recording) withFollower(member *cluster.Node) map[string]recorded.Node {
@@ -169,7 +175,7 @@ func TestReleasedDataDirectory(t *testing.T) {
 			r.wantStrictUses(member)
 			must(0, member.Close())
 		}
-		cfg.DataDir = "" // the directory is lost after the upgrade
+		cfg.DataDir, cfg.EmptyUntil = "", r.Now().Add(time.Hour) // The directory is lost after the upgrade.
 		r.wantStrictUses(r.member(cfg))
 	})
 }
@@ -177,6 +183,13 @@ func TestReleasedDataDirectory(t *testing.T) {
 func TestReleasedBackup(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
 		member := r.member(cluster.Config{})
+		older := r.Dated(rescind.Token{Issuer: recorded.Issuer, ID: "logged out after the backup"})
+		r.restore(member, "backup")
+		if v := member.Check(older); v != rescind.Predated {
+			t.Errorf("after a restore into a new list, an older token is %v", v)
+		}
+
+		member = r.member(r.firstDeployment())
 		if r.HasSuspensions { // The later backup must lift what the earlier one suspends.
 			r.restore(member, "earlier-backup")
 			for _, subject := range []string{"reinstated", "reinstated unseen"} {
@@ -196,7 +209,7 @@ func TestReleasedBackupOfMemory(t *testing.T) {
 			return
 		}
 		r.hasStart = r.HasGuard // The backups of earlier releases lack the start time.
-		for _, cfg := range []cluster.Config{{}, {Memory: &cluster.Memory{EmptyUntil: r.Now().Add(time.Hour)}}} {
+		for _, cfg := range []cluster.Config{r.firstDeployment(), {Memory: &cluster.Memory{EmptyUntil: r.Now().Add(time.Hour)}}} {
 			member := r.member(cfg)
 			r.restore(member, "memory-backup")
 			r.wantEverything(member)
@@ -216,6 +229,7 @@ func TestReleasedSharedLog(t *testing.T) {
 func TestReleasedBuckets(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
 		cfg := r.strict("buckets")
+		cfg.EmptyUntil = r.Now().Add(time.Hour)
 		member := r.member(cfg)
 		r.wantStrictUses(member)
 		must(0, member.Close())

@@ -31,6 +31,8 @@ func (r *recording) eachStore(
 				cfg.DataDir = r.Path(prefix + entry)
 			case "shared-log":
 				cfg = r.sharedLog(prefix + entry)
+			default:
+				cfg = r.firstDeployment()
 			}
 			cfg.MaxLifetime = lifetime
 			member := r.member(cfg)

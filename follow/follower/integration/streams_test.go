@@ -173,6 +173,7 @@ func TestStreamsEndWhereTheNodeCannotKnow(t *testing.T) {
 		cfg := cluster.Config{
 			Name: name, Members: names, Key: secret, DataDir: t.TempDir(), Logger: quiet,
 			Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds}, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+			EmptyUntil: fixtures.EmptyUntil(),
 		}
 		if i == 0 {
 			cfg.Now = skewed(&memberSkew)

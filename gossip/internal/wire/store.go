@@ -54,6 +54,15 @@ func HasUsedDisk(b *Heartbeat) bool {
 	return slices.ContainsFunc(b.Answers, func(a Answer) bool { return a.Origin == 0 && a.Epoch == noteUsedDisk })
 }
 
+// SetKeepsCreation adds a note which says that the sender gives its list a creation record; see recordfmt.Creation. The
+// note stays in b.Answers.
+func SetKeepsCreation(b *Heartbeat) { b.addNote(noteCreation, 0, 1) }
+
+// KeepsCreation reports whether b has the note of SetKeepsCreation.
+func KeepsCreation(b *Heartbeat) bool {
+	return slices.ContainsFunc(b.Answers, func(a Answer) bool { return a.Origin == 0 && a.Epoch == noteCreation })
+}
+
 // packPace adds the note in which a sender with storage announces Patient and Slowdown.
 func (b *Heartbeat) packPace() {
 	if pace := b.pace(); pace != 0 && !b.InMemory {

@@ -13,6 +13,7 @@ import (
 	"rescind/httpapi/provider"
 	"rescind/httpapi/ssf"
 	"rescind/httpapi/statuslist"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -28,7 +29,10 @@ func NewLogoutRig(t testing.TB) *Rig {
 func NewCheckingRig(t *testing.T, header string) *Rig {
 	t.Helper()
 	node, err := cluster.Open(t.Context(),
-		cluster.Config{Name: "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+		cluster.Config{
+			Name: "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+			EmptyUntil: fixtures.EmptyUntil(),
+		})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +133,10 @@ func NewStatusListRig(t testing.TB, n interface {
 // NewSuspensionRig returns an API on a real node.
 func NewSuspensionRig(t *testing.T, change ...func(*httpapi.Config)) (*Rig, *cluster.Node) {
 	t.Helper()
-	node, err := cluster.Open(t.Context(), cluster.Config{DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+		EmptyUntil: fixtures.EmptyUntil(),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,9 @@
 //
 // The content is records of 32 bytes, or in the last frame their number and the
 // time of the backup, 8 bytes each. Numbers are big-endian.
+//
+// The name of the file is the time at which its list was created (see recordfmt.Creation), and 8 random bytes. Up to
+// release 0.13, all 16 bytes are random.
 package backup
 
 import (
@@ -91,6 +94,8 @@ type Writer struct {
 	frames uint64
 	count  uint64
 	legacy bool // the version allows legacy records
+
+	hasCreation bool // the list has a creation record
 }
 
 // NewWriter writes the header of a backup that only nodes with the same key check can restore.
@@ -99,11 +104,12 @@ func NewWriter(w io.Writer, sealer Sealer, o Options) (*Writer, error) {
 }
 
 func newWriter(w io.Writer, version byte, sealer Sealer, o Options) (*Writer, error) {
-	b := &Writer{w: w, sealer: sealer, legacy: o.Legacy}
+	b := &Writer{w: w, sealer: sealer, legacy: o.Legacy, hasCreation: o.Created != 0}
 	if o.Legacy {
 		version += legacyStep
 	}
-	rand.Read(b.name[:]) // never fails
+	binary.BigEndian.PutUint64(b.name[:], uint64(o.Created))
+	rand.Read(b.name[8:]) // never fails
 	head := append([]byte(magic), version)
 	head = append(append(head, o.KeyCheck[:]...), b.name[:]...)
 	if _, err := w.Write(head); err != nil {
@@ -118,7 +124,8 @@ type Set interface {
 	LegacyUntil() rescind.Millis
 }
 
-// WriteSet writes all records of set, and then ends the file with the date at.
+// WriteSet writes all records of set, and then ends the file with the date at. The result does not count the list's
+// creation record.
 func (b *Writer) WriteSet(ctx context.Context, set Set, at rescind.Millis) (records int, err error) {
 	for cursor, done := (rescind.Digest{}), false; !done; {
 		if err := context.Cause(ctx); err != nil {
@@ -136,6 +143,9 @@ func (b *Writer) WriteSet(ctx context.Context, set Set, at rescind.Millis) (reco
 		}
 	}
 	count, err := b.End(at)
+	if b.hasCreation {
+		count--
+	}
 	return int(count), err
 }
 
@@ -177,19 +187,11 @@ func Read(r io.Reader, sealer Sealer, checks KeyChecks, take func([]rescind.Reco
 	at rescind.Millis, records uint64, err error,
 ) {
 	in := bufio.NewReaderSize(r, 64<<10)
-	head := make([]byte, headerSize)
-	if n, err := io.ReadFull(in, head); err != nil {
-		if n > 0 && bytes.HasPrefix([]byte(magic), head[:min(n, len(magic))]) {
-			return 0, 0, cut(err)
-		}
-		return 0, 0, ErrFormat
+	head, err := peekHeader(in)
+	if err != nil {
+		return 0, 0, err
 	}
-	if string(head[:len(magic)]) != magic {
-		return 0, 0, ErrFormat
-	}
-	if v := head[len(magic)]; v < memberVersion || v > followerVersion+legacyStep {
-		return 0, 0, ErrVersion
-	}
+	_, _ = in.Discard(headerSize) // These bytes are buffered.
 	switch [16]byte(head[len(magic)+1:]) {
 	case checks.Current:
 	case checks.Legacy:

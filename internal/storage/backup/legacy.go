@@ -16,8 +16,9 @@ var errLegacyArrived = errors.New("write the backup: records of release 0.1 arri
 
 // Options describes a backup that is about to be written.
 type Options struct {
-	KeyCheck [16]byte // of the cluster's digest key
-	Legacy   bool     // the set holds legacy records
+	KeyCheck [16]byte       // of the cluster's digest key
+	Created  rescind.Millis // from the list's creation record; 0 if it has none
+	Legacy   bool           // the set holds legacy records
 }
 
 // checkLegacy returns an error if set has received legacy records that the file's version does not allow.

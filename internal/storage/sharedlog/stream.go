@@ -34,6 +34,8 @@ type stream struct {
 	id     uint64
 	rollup atomic.Bool // the stream still allows roll-up headers; see Log.forbidRollup
 
+	keepsCreation bool // see Log.KeepsCreation
+
 	replicas          int           // as of when the stream was opened
 	inactiveThreshold time.Duration // for consumers; the stream may demand a shorter one than ours
 }
@@ -45,6 +47,13 @@ func (l *Log) StreamID() uint64 {
 	}
 	return 0
 }
+
+// KeepsCreation reports whether the stream was made by a release that gives every list a creation record. Such a stream
+// holds no list while it has no record, whoever has written marks to it. Call KeepsCreation after Load.
+func (l *Log) KeepsCreation() bool { return l.stream.Load().keepsCreation }
+
+// keepsCreationName is the key under which the stream's metadata says so.
+const keepsCreationName = "rescind-creation-record"
 
 // keyCheckName is the key under which the stream's metadata stores Config.KeyCheck.
 const keyCheckName = "rescind-key-check"
@@ -164,7 +173,7 @@ func (l *Log) newStream() jetstream.StreamConfig {
 		Replicas: l.cfg.Replicas,
 		MaxBytes: l.cfg.MaxBytes,
 		Discard:  jetstream.DiscardNew,
-		Metadata: map[string]string{keyCheckName: hex.EncodeToString(l.cfg.KeyCheck[:])},
+		Metadata: map[string]string{keyCheckName: hex.EncodeToString(l.cfg.KeyCheck[:]), keepsCreationName: "1"},
 	}
 }
 
@@ -213,6 +222,7 @@ func (l *Log) check(found jetstream.Stream) (*stream, error) {
 		}
 	}
 	s.rollup.Store(c.AllowRollup)
+	s.keepsCreation = c.Metadata[keepsCreationName] != ""
 	return s, nil
 }
 

@@ -2,6 +2,7 @@ package sqllog
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"math/rand/v2"
 	"time"
@@ -70,6 +71,20 @@ func (l *Log) Compact(ctx context.Context, list List, now rescind.Millis) error 
 	}
 	if t := l.progress.Load().trim; t != nil {
 		return l.deleteReplaced(ctx, t)
+	}
+	return nil
+}
+
+// CloseGap gives up the rows that the log lacks. It appends a copy of list, which replaces all earlier rows.
+func (l *Log) CloseGap(ctx context.Context, list List) error {
+	ctx, cancel := l.whileOpen(ctx)
+	defer cancel()
+
+	if err := l.copyList(ctx, list, 0, l.progress.Load().trim); err != nil {
+		return err
+	}
+	if l.HasGap() {
+		return errors.New("another program was writing a copy of the list, and rescind_log still has a gap")
 	}
 	return nil
 }

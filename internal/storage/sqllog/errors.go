@@ -26,11 +26,15 @@ const (
 		"from this role; start a further replica, which repairs the table or names the fault, and try again")
 
 	errDamaged = sqldb.Unfit("a row cannot be decrypted, and no running replica holds its logouts; restore the table, " +
-		"or delete the row to give them up")
+		"or delete the row and then end all tokens with " + endAllTokens)
+
+	errGap = sqldb.Unfit("rows were deleted from rescind_log, and no running replica holds their logouts; restore the " +
+		"table, or end all tokens with " + endAllTokens)
 )
 
-const newNameCosts = "A new name starts an empty list, which gives up all logouts, suspensions and uses of one-time " +
-	"tokens. So if the key is lost, change the secret that signs the tokens at the same time, and repeat the suspensions"
+const endAllTokens = "'rescind revoke --scope iss --database URL'"
+
+const newNameCosts = "A new name starts an empty list, which logs all users out, and has none of the suspensions"
 
 var errNewerFormat = fmt.Errorf("%w: %w", sqldb.Unfit("the tables rescind_* have a newer format"), durable.ErrFormat)
 

@@ -162,11 +162,8 @@ func (l *Log) start(ctx context.Context, isAfterOutage bool) error {
 	case seen.damaged != 0:
 		return fmt.Errorf("%w: DELETE FROM rescind_log WHERE cluster = '%s' AND seq = %d",
 			errDamaged, l.cfg.Cluster, seen.damaged)
-	case seen.missing != 0:
-		l.cfg.Logger.Warn("rows were deleted from rescind_log, and no running replica holds their logouts",
-			"seq", seen.missing)
-	case !seen.isUsed: // Mark the log as used, so that the next replica to start need not wait.
-		return l.appendOnce(ctx, entry{kind: kindRecords})
+	case seen.missing != 0 && !l.cfg.IsVisitor: // A command may close the gap.
+		return fmt.Errorf("%w (row %d is the last missing one)", errGap, seen.missing)
 	}
 	return nil
 }

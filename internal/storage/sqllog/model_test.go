@@ -286,6 +286,9 @@ func (w *world) tryStart(keys int, beforeLoad ...func(*node)) (*node, error) {
 	}
 	w.t.Cleanup(n.stop)
 	err := n.Load(w.t.Context(), rescind.MillisOf(time.Now()), n.set.Join)
+	if err == nil && !n.IsUsed() { // This row stands for the creation record that a member writes.
+		err = n.append(w.t.Context(), entry{kind: kindRecords})
+	}
 	if err == nil {
 		following.Go(func() {
 			if n.followsLate {

@@ -48,7 +48,7 @@ type pass struct {
 	// if there is no such row, or if a copy replaces it.
 	damaged, missing int64
 
-	isUsed   bool  // The log has a row other than a hello, so some replica has completed Load.
+	isUsed   bool  // The log has a row other than a hello, so it holds a list.
 	hasHello bool  // This replica has read its own hello.
 	trim     *trim // This belongs to the latest complete copy. It is nil if the reader has found none.
 }
@@ -71,7 +71,14 @@ type progress struct {
 	trim      *trim
 	damaged   int64
 	isFaulty  bool // A row is damaged or missing, and no copy replaces it.
+	isUsed    bool
 }
+
+// IsUsed reports whether the log holds a list, even one without records. Call it after Load.
+func (l *Log) IsUsed() bool { return l.progress.Load().isUsed }
+
+// HasGap reports whether rows are missing that no copy replaces. Only a visitor can load such a log.
+func (l *Log) HasGap() bool { return l.progress.Load().isFaulty }
 
 // Unreadable returns the number of a row that cannot be decrypted and that no copy replaces, or 0.
 func (l *Log) Unreadable() int64 { return l.progress.Load().damaged }
@@ -153,6 +160,7 @@ func (l *Log) publishProgress(began time.Duration) {
 		trim:      r.trim,
 		damaged:   r.damaged,
 		isFaulty:  r.isFaulty(),
+		isUsed:    r.isUsed,
 	})
 }
 

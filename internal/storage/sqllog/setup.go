@@ -13,7 +13,7 @@ type Setup struct {
 	IsFounder bool
 
 	// IsVisitor marks a command that joins an existing list for a moment; see Inspect. A visitor only reads the log and
-	// appends to it. It creates, repairs and compacts nothing, and its Load does not wait out an outage. It does not
+	// appends to it. It creates no table and maintains none, and its Load does not wait out an outage. It does not
 	// register, because it answers no checks. CurrentPeers is therefore never complete, and a logout waits for FreshFor.
 	IsVisitor bool
 

@@ -29,8 +29,9 @@ const issuer = "https://issuer.example"
 func nodeConfig(nats cluster.NATS, replicas int) cluster.Config {
 	return cluster.Config{
 		Cluster: "test", Logger: slog.New(slog.DiscardHandler), JoinTimeout: time.Second, NATS: &nats,
-		SharedLog: &cluster.SharedLog{Replicas: replicas, MaxBytes: 8 << 20, DangerouslyAssumeSync: true},
-		OneTime:   &cluster.OneTime{Replicas: replicas, DangerouslyAssumeSync: true},
+		SharedLog:  &cluster.SharedLog{Replicas: replicas, MaxBytes: 8 << 20, DangerouslyAssumeSync: true},
+		OneTime:    &cluster.OneTime{Replicas: replicas, DangerouslyAssumeSync: true},
+		EmptyUntil: fixtures.EmptyUntil(),
 	}
 }
 

@@ -71,6 +71,7 @@ func (f *NodeFiles) Command(name, addr string, more ...string) []string {
 		"--cluster.key-file", f.path("cluster.key"), "--admin.token-file", f.path("admin.token"), "--tokens.issuers",
 		f.path("issuers.yaml"),
 		"--shutdown.delay", "0s", "--log.level", "warn",
+		"--store.empty-until", time.Now().Add(time.Hour).Format(time.RFC3339), // Tokens may be minted before the start.
 	}, more...)
 }
 

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"slices"
 	"time"
 
@@ -28,7 +27,7 @@ func dataRows(c *Config) []setting {
 type Store struct {
 	Kind                  string
 	URL, URLFile          string    // of the database, for rescind serve
-	EmptyUntil            time.Time // zero: every new list in memory has a start time
+	EmptyUntil            time.Time // zero: every new list has a start time
 	Stream                string    // empty: rescind-log- and the cluster's name
 	Domain                string    // JetStream domain; empty: the servers' own
 	Replicas              int
@@ -51,9 +50,9 @@ func storeRows(c *Config) []setting {
 			"file with the URL of the database, instead of store.url; each new connection reads the file, so the login "+
 				"can change without a restart", perNode, notAuto),
 		row("store.empty-until", "", emptyUntil(&c.Store.EmptyUntil),
-			"for the first deployment with store.kind memory: a time in RFC 3339 form, minutes after the rollout and at "+
-				"most seven days ahead; until then a new list accepts the tokens that already exist, so a restart of all "+
-				"nodes undoes logouts"),
+			"only for the first deployment: a time in RFC 3339 form, minutes after the rollout and at most seven days "+
+				"ahead; a list that has started before then accepts the tokens that already exist, so after the loss of a "+
+				"list this setting undoes logouts"),
 		row("store.stream", "", text(&c.Store.Stream, optional(settingtext.Name)),
 			"name of the JetStream stream; the default is rescind-log- followed by cluster.name", ofStream),
 		row("store.domain", "", text(&c.Store.Domain, optional(settingtext.Name)),
@@ -77,19 +76,7 @@ func emptyUntil(field *time.Time) codec {
 		}
 		return until.Format(time.RFC3339Nano)
 	}
-	return single(field, show, func(s string) (time.Time, error) {
-		until, err := time.Parse(time.RFC3339, s)
-		example := time.Now().UTC().Truncate(time.Hour).Add(2 * time.Hour).Format(time.RFC3339)
-		switch {
-		case s == "":
-			return time.Time{}, nil
-		case err != nil:
-			return until, errors.New("a date with a time of day and a time zone (RFC 3339), such as " + example)
-		case time.Until(until) > rules.MaxEmptyFor:
-			return until, errors.New("a time at most seven days ahead, such as " + example)
-		}
-		return until.UTC(), nil
-	})
+	return single(field, show, settingtext.EmptyUntil.Parse)
 }
 
 // InMemory reports whether the node is a member with the memory store.

@@ -1,14 +1,18 @@
 package client
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 
 	"github.com/spf13/cobra"
 
+	"rescind/internal/storage/backup"
 	"rescind/internal/userfile"
 )
 
@@ -20,7 +24,9 @@ func BackupCommand() *cobra.Command {
 		Args:  oneOperand("the file to write, or - for standard output"),
 		Long: `Writes all revocations of a running node to FILE, or to standard output if it is -.
 The file holds no identifiers and is encrypted with the cluster's key. A follower's
-file is encrypted with the follower key; the follower needs no parent to write it.`}
+file is encrypted with the follower key; the follower needs no parent to write it.
+
+The command refuses to overwrite the backup of another list, such as one that was lost.`}
 	flags := addClientFlags(Flags(cmd), adminAddr)
 	cmd.RunE = flags.action((*apiClient).backup)
 	return cmd
@@ -38,8 +44,13 @@ func (c *apiClient) backup(ctx context.Context, e Env) error {
 		_, err = io.Copy(e.Stdout, file)
 		return cutOff(err)
 	}
+
 	sent := &failureTracker{Reader: file}
-	size, err := userfile.WriteAtomic(path, 0o600, sent)
+	content := bufio.NewReader(sent)
+	if err := checkOverwrite(path, content); err != nil {
+		return cmp.Or(cutOff(sent.failure), err)
+	}
+	size, err := userfile.WriteAtomic(path, 0o600, content)
 	switch {
 	case sent.failure != nil:
 		return cutOff(sent.failure)
@@ -51,6 +62,28 @@ func (c *apiClient) backup(ctx context.Context, e Env) error {
 	}
 	_, err = fmt.Fprintf(e.Stdout, "wrote %s, %d bytes\n", path, size)
 	return err
+}
+
+// checkOverwrite returns an error if the file at path is a backup, and next is not a backup of the same list.
+func checkOverwrite(path string, next *bufio.Reader) error {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return nil // Writing reports what is wrong with the path.
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return fmt.Errorf("read the earlier backup: %w", err)
+	}
+	defer file.Close()
+
+	earlier, err := backup.PeekList(bufio.NewReader(file))
+	if err != nil {
+		return nil // The file holds no backup that could be lost.
+	}
+	if list, _ := backup.PeekList(next); list != earlier {
+		return fmt.Errorf("%s holds the backup of another list, and stays as it is; if that list was lost, run "+
+			"'rescind restore' with this file first, and otherwise choose another file", path)
+	}
+	return nil
 }
 
 // failureTracker remembers a read error, so that backup can distinguish a broken response from a failed write.

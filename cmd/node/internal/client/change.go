@@ -30,6 +30,13 @@ func (c change) issuer() string {
 	return id
 }
 
+// endsAllTokens reports whether the change revokes all tokens that an issuer has issued so far.
+func (c change) endsAllTokens() bool {
+	scopeName, _ := c.body["scope"].(string)
+	scope, err := rescind.ParseScope(scopeName)
+	return err == nil && scope == rescind.ScopeIss && c.body["issued_before"] == nil
+}
+
 // destinationFlags say where a change goes: to a node, or to a database.
 type destinationFlags struct {
 	database databaseFlags

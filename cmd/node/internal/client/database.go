@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 
 	"github.com/spf13/pflag"
@@ -154,9 +155,22 @@ func (f databaseFlags) post(ctx context.Context, e Env, c change) (response, err
 
 	var answer response
 	answer.status, answer.body, err = list.Post(ctx, c.path, bytes.NewReader(body))
+	if err == nil && answer.status == http.StatusOK && c.endsAllTokens() {
+		err = closeGap(ctx, e, list)
+	}
 	if err != nil {
 		err = fmt.Errorf("the change may not be stored, so repeat the command: %w", err)
 		return response{}, &ExitError{Code: ExitUnreachable, Err: err}
 	}
 	return answer, nil
+}
+
+// closeGap lets replicas start again if the log has lost rows.
+func closeGap(ctx context.Context, e Env, list *visit.List) error {
+	hadGap, err := list.CloseGap(ctx)
+	if hadGap && err == nil {
+		fmt.Fprintln(e.Stderr, "Rows of rescind_log were missing, so the older tokens of all issuers have ended. Replicas "+
+			"can start again. Repeat the suspensions that may have been lost.")
+	}
+	return err
 }

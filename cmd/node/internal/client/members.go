@@ -41,16 +41,17 @@ func acceptLossCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 	}
 	fs := Flags(cmd)
-	yes := fs.Bool("yes", false, "confirm the loss of every revocation that only the lost data directories held")
+	yes := fs.Bool("yes", false, "confirm that all users are logged out, and that recent suspensions may be lost")
 	flags := addClientFlags(fs, adminAddr)
 	cmd.RunE = Action(func(ctx context.Context, e Env) error {
 		if !*yes {
 			return Usage("members accept-loss: this gives up every revocation that only the lost data directories held, " +
-				"so logged-out tokens may become valid again; if the other members' disks still exist, wait for those " +
-				"members; otherwise pass --yes")
+				"and so ends all tokens; if the other members' disks still exist, wait for those members; otherwise " +
+				"pass --yes")
 		}
 		return changeMembers(ctx, e, flags, "accept-loss",
-			"The loss is accepted. 'rescind members' shows when this node counts toward the majority again.")
+			"The loss is accepted, and all older tokens have ended. Repeat recent suspensions. 'rescind members' shows "+
+				"when this node counts toward the majority again.")
 	})
 	return cmd
 }

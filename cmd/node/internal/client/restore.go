@@ -1,7 +1,9 @@
 package client
 
 import (
+	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rescind/httpapi/admin"
+	"rescind/internal/storage/backup"
 	"rescind/internal/telemetry"
 )
 
@@ -22,7 +25,8 @@ func RestoreCommand() *cobra.Command {
 		Args:  oneOperand("the file to read, or - for standard input"),
 		Long: `Merges the revocations in FILE, or from standard input if it is -, into a running
 member of the same cluster, which replicates them. A restore is safe at any time:
-it never undoes a revocation.
+it never undoes a revocation. A new list keeps refusing older tokens, unless the
+backup was taken after that list had started.
 
 Exit code 5 means that fewer members have confirmed the restore than revocations.ack
 requires. Run the command again.`}
@@ -53,7 +57,7 @@ func (c *apiClient) restore(ctx context.Context, e Env, path string, retired boo
 	if retired {
 		endpoint += "?allow_retired_key=true"
 	}
-	answer, err := c.stream(ctx, http.MethodPost, endpoint, io.NopCloser(in), "application/octet-stream")
+	answer, err := c.stream(ctx, http.MethodPost, endpoint, io.NopCloser(shortenIfWrong(in)), "application/octet-stream")
 	bar.End()
 	if err != nil {
 		return err
@@ -79,4 +83,14 @@ func (c *apiClient) restore(ctx context.Context, e Env, path string, retired boo
 	_, err = fmt.Fprintf(e.Stdout, "restored %s of %s%s; skipped %d expired\n",
 		telemetry.Plural(done.Records-done.Lapsed, "revocation"), done.Taken.Format(time.RFC3339), source, done.Lapsed)
 	return err
+}
+
+// shortenIfWrong returns only the beginning of a file that is no backup. The node then names the cause at once, however
+// large the file is.
+func shortenIfWrong(in io.Reader) io.Reader {
+	content := bufio.NewReader(in)
+	if _, err := backup.PeekList(content); errors.Is(err, backup.ErrFormat) {
+		return io.LimitReader(content, int64(content.Buffered()))
+	}
+	return content
 }

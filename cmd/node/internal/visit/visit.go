@@ -84,6 +84,12 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 	return &List{node: node, endpoints: endpoints}, nil
 }
 
+// CloseGap ends all older tokens if the log has lost rows, and so lets replicas start again. It reports whether the log
+// had such a gap.
+func (l *List) CloseGap(ctx context.Context) (hadGap bool, err error) {
+	return engine.CloseGap(ctx, l.node)
+}
+
 // Close stops the node.
 func (l *List) Close() error {
 	l.endpoints.Verifier.Close()

@@ -1,5 +1,5 @@
 {{/* Refuses an upgrade whose pods would not find the running release's revocations. Such pods either fail, or become
-ready with an empty list, so that logged-out tokens pass again.
+ready with an empty list, which logs everybody out and has no bans.
 
 lookup finds nothing under "helm template", and "helm rollback" renders nothing, so neither is checked. */}}
 {{- define "rescind.checkStore" -}}
