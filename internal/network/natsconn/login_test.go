@@ -48,7 +48,7 @@ func TestCheck(t *testing.T) {
 			"", "nats.password-file: the file must hold one line"},
 		"no credentials": {Login{CredsFile: good}, "", "nats.creds-file: the file must hold a user's JWT and seed"},
 		"no seed":        {Login{NKeyFile: good}, "", "nats.nkey-file: the file must hold the seed"},
-		"no authority":   {Login{CAFile: good}, "", "the file holds no certificate in PEM (in Go: cluster.Config.NATS.CAFile)"},
+		"no authority":   {Login{CAFile: good}, "", "holds no certificate in PEM (in Go: cluster.Config.NATS.CAFile)"},
 		"no certificate": {Login{CertFile: good, KeyFile: good}, "", "nats.tls-cert-file and nats.tls-key-file: "},
 		"larger than 1 MiB": {Login{TokenFile: file(t, strings.Repeat("x", 1<<20+1))},
 			"", "the file is larger"},

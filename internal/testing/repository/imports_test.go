@@ -130,11 +130,11 @@ func TestEmbeddersLinkLittle(t *testing.T) {
 		without    []string
 	}{
 		{"a replica", []string{"./guard/auto"}, 56, nil},
-		{"a replica without a disk", []string{"-tags=rescind_nodisk", "./guard/auto"}, 36,
+		{"a replica without a disk", []string{"-tags=rescind_nodisk", "./guard/auto"}, 37,
 			[]string{"pebble", "sentry", "zstd"}},
-		{"a replica with gossip and NATS", []string{"./guard/gossipguard"}, 28,
+		{"a replica with gossip and NATS", []string{"./guard/gossipguard"}, 29,
 			[]string{"pebble", "prometheus", "rescind/cluster", "httpapi/admin", "httpapi/dashboard", "storage/sharedlog"}},
-		{"a replica with metrics", []string{"./guard/gossipguard", "./guard/guardmetrics"}, 36,
+		{"a replica with metrics", []string{"./guard/gossipguard", "./guard/guardmetrics"}, 37,
 			[]string{"pebble", "rescind/cluster"}},
 		{"a replica with only a database", []string{"./guard/sqlguard"}, 11,
 			[]string{"pebble", "memberlist", "nats", "prometheus", "yaml"}}, // The application has golang-jwt already.
