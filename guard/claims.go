@@ -21,7 +21,7 @@ type Claims struct {
 	secret.Redacted[Claims]
 
 	// Raw is the token, and is required. The guard still recognises the token if its holder changes white space, the
-	// spelling of Base64 or hexadecimal, or a JWT's signature. A token in JSON serialisation is refused. Any other
+	// spelling of Base64 or hexadecimal, or a JWT's signature. It refuses JSON serialisation, and over 1 MiB. Any other
 	// change looks like a different token, which may escape the logout. Examples are a changed ECDSA signature outside
 	// a JWT, and respelled Base64 that directly follows a prefix. For such a format, set Raw to the Base64 encoding of
 	// the bytes that the signature covers.

@@ -82,6 +82,7 @@ func TestBadClaimsNameTheField(t *testing.T) {
 	defer g.Close()
 	for text, change := range map[string]func(*guard.Claims){
 		"Claims.Raw is":        func(c *guard.Claims) { c.Raw = "" },
+		"Claims.Raw must not":  func(c *guard.Claims) { c.Raw = strings.Repeat("a", 1<<20+1) },
 		"Claims.Raw starts":    func(c *guard.Claims) { c.Raw = "Bearer " + c.Raw },
 		"Claims.IssuedAt":      func(c *guard.Claims) { c.IssuedAt = time.Time{} },
 		"Claims.IssuedAt must": func(c *guard.Claims) { c.IssuedAt = time.Unix(0, 0) },

@@ -2,6 +2,7 @@ package token
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -64,7 +65,9 @@ type keptClaims struct {
 func parseClaims(raw []byte, maxDepth int) (claims, error) {
 	var c claims
 	if err := strict.ReadClaims(raw, maxDepth, names.Claims, c.read); err != nil {
-		if _, named := errors.AsType[*Error](err); !named {
+		if err == strict.ErrDepth {
+			err = refuse(ErrClaims, "claims", fmt.Sprintf("the claims are nested more than %d levels deep", maxDepth))
+		} else if _, named := errors.AsType[*Error](err); !named {
 			err = refuse(ErrClaims, "claims", "the claims are not a valid JSON object, or have an ambiguous name")
 		}
 		return claims{}, err

@@ -3,6 +3,7 @@ package token
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
 
@@ -44,6 +45,9 @@ func parseHeader(raw []byte, maxDepth int) (header, error) {
 		return header{}, refusal
 	}
 	switch {
+	case err == strict.ErrDepth:
+		tooDeep := fmt.Sprintf("the header is nested more than %d levels deep", maxDepth)
+		return header{}, refuse(ErrMalformed, "header", tooDeep)
 	case err != nil:
 		return header{}, refuse(ErrMalformed, "header", "the header is not acceptable JSON")
 	case h.alg == "":

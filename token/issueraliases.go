@@ -223,6 +223,21 @@ func (n *issuerNames) otherOwnerOfPrefix(t *trusted, prefix string) *trusted {
 	return nil
 }
 
+// maxAliases bounds the IssuerAliases of all issuers together, because each alias is compared with the others.
+const maxAliases = 10_000
+
+func checkAliasCount(issuers []TrustedIssuer) error {
+	count := 0
+	for i := range issuers {
+		count += len(issuers[i].IssuerAliases)
+	}
+	if count > maxAliases {
+		return fmt.Errorf("token: issuer-aliases: the issuers have %d aliases, but at most %d are allowed; an alias "+
+			"that ends in /* covers every URL below it", count, maxAliases)
+	}
+	return nil
+}
+
 // validateAlias reports what is wrong with an alias of an issuer. remoteKeys says whether its keys come from a URL.
 func validateAlias(alias string, remoteKeys bool) error {
 	key := rescind.Key{Scope: rescind.ScopeIss, Issuer: alias}

@@ -119,13 +119,14 @@ func (v *Verifier) hasSeenOtherName(key rescind.Key) bool {
 // processor that reads it.
 func (s *seen) noteSigned(a *signedToken) {
 	if a.Type == TypeLogout {
-		s.sessionless.noteLogout(&a.Token)
+		s.sessionless.noteLogout(a)
 	}
 	hasOtherSub := a.names != nil && a.names.replaced.Subject != ""
 	if hasOtherSub && a.isAccessToken() && a.forAudience(nil) {
 		// A link from the user to another sub adds a revocation to that user's logout. It must not replace an earlier
 		// link that adds one too.
-		if old := s.links.slot(a.Token.Subject).Load(); old == nil || old.sub == "" {
+		old := a.verifier.recent.linkSlot(a.issuer, a.Token.Subject).Load()
+		if old == nil || old.sub == "" || old.owner != &s.links {
 			s.links.note(a)
 		}
 	}
@@ -211,7 +212,7 @@ func (s *seen) noteClaims(a *signedToken, namesUser bool) {
 		}
 	}
 
-	s.sessionless.noteAccess(&a.Token)
+	s.sessionless.noteAccess(a)
 	if namesUser && !s.namedUser.Load() {
 		s.namedUser.Store(true)
 	}

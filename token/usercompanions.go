@@ -3,31 +3,24 @@ package token
 // This file finds out whether the logout of a user by name reaches refresh tokens that lack the issuer's SubjectClaim.
 
 import (
-	"hash/maphash"
 	"sync/atomic"
 
 	"rescind"
 )
 
-// userLinks relates the SubjectClaim of recent tokens to their sub. It is safe for concurrent use.
+// userLinks relates the SubjectClaim of recent tokens to their sub. recentUsers holds the links themselves. It is safe
+// for concurrent use.
 type userLinks struct {
-	recent [1024]atomic.Pointer[userLink] // by the hash of the user; a collision replaces the older link
-
 	// agree and differ are set once the two claims have named one user by the same value, or by different values.
 	agree, differ atomic.Bool
 }
 
 // userLink describes how a token has named its user.
 type userLink struct {
+	owner   *userLinks // tells the issuers apart, and the settings before and after a reload
 	user    string
 	sub     string // "" unless the token has both claims, and they differ
 	onlySub bool   // the token lacks the SubjectClaim
-}
-
-var userSeed = maphash.MakeSeed()
-
-func (l *userLinks) slot(user string) *atomic.Pointer[userLink] {
-	return &l.recent[maphash.String(userSeed, user)%uint64(len(l.recent))]
 }
 
 // note records the claims of a, an access or refresh token.
@@ -35,21 +28,20 @@ func (l *userLinks) note(a *signedToken) {
 	if a.issuer.SubjectClaim == "" || a.Token.Subject == "" {
 		return
 	}
-	link := userLink{user: a.Token.Subject, onlySub: a.lacksSubjectClaim()}
+	link := userLink{owner: l, user: a.Token.Subject, onlySub: a.lacksSubjectClaim()}
 	if a.names != nil {
 		link.sub = a.names.replaced.Subject
 	}
-	slot := l.slot(link.user)
-	old := slot.Load()
+	old := a.verifier.recent.link(a.issuer, link.user)
 	if old != nil && *old == link {
 		return
 	}
 	if link.sub != "" {
 		l.differ.Store(true)
-	} else if !link.onlySub && a.claims.sub != "" || old != nil && old.user == link.user && old.onlySub != link.onlySub {
+	} else if !link.onlySub && a.claims.sub != "" || old != nil && old.onlySub != link.onlySub {
 		l.agree.Store(true)
 	}
-	slot.Store(new(link))
+	a.verifier.recent.linkSlot(a.issuer, link.user).Store(new(link))
 }
 
 // UserCompanions is [Verified.Companions] for a revocation that names a subject, and has no token. If the verifier has
@@ -63,8 +55,8 @@ func (v *Verifier) UserCompanions(subject rescind.Key) (before []rescind.Revocat
 	}
 	links := &t.seen.links
 	complete = !t.seen.refreshLacksSubject.Load() || !t.seen.namedUser.Load() || links.agree.Load() && !links.differ.Load()
-	switch link := links.slot(subject.ID).Load(); {
-	case link == nil || link.user != subject.ID:
+	switch link := v.recent.link(t, subject.ID); {
+	case link == nil:
 	case link.sub != "" && len(link.sub) <= rescind.MaxIDLen:
 		r, _ := v.Complete(rescind.Revocation{Key: subject})
 		r.Issuer, r.ID = t.issuerNames[0].standIn, link.sub

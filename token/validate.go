@@ -33,6 +33,9 @@ func (c VerifierConfig) withDefaults(node *nodeapi.Abilities) (VerifierConfig, e
 	if c.Now == nil {
 		c.Now = time.Now
 	}
+	if c.HTTPClient == nil {
+		c.HTTPClient = netpolicy.Client(nil) // All issuers share its connections.
+	}
 	c.Logger = cmp.Or(c.Logger, slog.Default()).With("component", "rescind")
 	switch {
 	case c.Checker == nil && !c.DangerouslyIgnoreRevocations:

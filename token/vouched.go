@@ -23,12 +23,20 @@ type OwnClaims struct {
 	IssuedAt, ExpiresAt time.Time
 }
 
+// maxVouchedBytes bounds OwnClaims.Raw. It is net/http's default limit for headers, and so lets an application's own
+// parser take tokens that are too large for a Verifier.
+const maxVouchedBytes = 1 << 20
+
 func (c OwnClaims) validate() error {
 	invalid := func(field, problem string) error {
 		return &rescind.InvalidError{Field: "Claims." + field, Problem: problem}
 	}
 	tooLong := func(field string) error {
 		return invalid(field, fmt.Sprint("must not exceed ", rescind.MaxIDLen, " bytes"))
+	}
+
+	if len(c.Raw) > maxVouchedBytes {
+		return invalid("Raw", "must not exceed 1 MiB")
 	}
 
 	trimmed := strings.TrimSpace(c.Raw)

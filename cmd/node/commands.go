@@ -25,6 +25,7 @@ func commands() *cobra.Command {
 	addGroup(root, "Manage keys and settings:", keysCommand(),
 		group("issuers", "Write entries of tokens.issuers", client.SuggestCommand()), configCommand())
 	root.AddCommand(versionCommand())
+	ignoreCaseOfChoices(root)
 	root.Version = buildVersion()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)

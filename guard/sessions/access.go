@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"time"
 
@@ -157,8 +158,33 @@ func (m *Manager) sign(claims jwt.MapClaims, row sessionstore.Row, isTrial bool)
 	case errors.Is(err, token.ErrRevoked), token.Status(err) == http.StatusServiceUnavailable:
 		return "", err
 	}
-	// The cause is not wrapped, because its status of 401 would log the user out for the application's mistake.
-	return "", fmt.Errorf("the guard refuses a new access token; check Config.Sign and the claims: %v", err)
+	return "", refusedTokenError{cause: err.Error()}
+}
+
+// refusedTokenError says that the guard refuses a new access token. It does not wrap the cause, because that status of
+// 401 would log the user out for the application's mistake.
+type refusedTokenError struct{ cause string }
+
+func (e refusedTokenError) Error() string {
+	return "the guard refuses a new access token; check Config.Sign and the claims: " + e.cause
+}
+
+// blameLoginClaims returns err, the error of a login's first token, unless the guard also refuses a token that has
+// nothing but Options.Claims besides the session's own claims. Then it names that field.
+func (m *Manager) blameLoginClaims(row sessionstore.Row, err error) error {
+	if _, isRefused := errors.AsType[refusedTokenError](err); !isRefused || row.Claims == noLoginClaims {
+		return err
+	}
+
+	now := rescind.MillisOf(time.Now())
+	claims := m.ownClaims(row, accessToken{mintedAt: now, expiresAt: now.Add(m.config.AccessLifetime)})
+	ofLogin, _ := decodeLoginClaims(row) // The first token has decoded the same text.
+	maps.Copy(claims, ofLogin)
+	_, trial := m.sign(claims, row, true)
+	if refused, ok := errors.AsType[refusedTokenError](trial); ok {
+		return &rescind.InvalidError{Field: "Claims", Problem: "would produce a token that is rejected: " + refused.cause}
+	}
+	return err
 }
 
 func wholeSeconds(at rescind.Millis) rescind.Millis { return at - at%1000 }

@@ -99,6 +99,24 @@ func TestClaimsCannotOverrideTheSessions(t *testing.T) {
 	a.wantListed("42", a.refresh(tokens))
 }
 
+func TestLoginNamesTheClaimsThatTheGuardRefuses(t *testing.T) {
+	var present map[string]any
+	a := newApp(t, sessions.Config{Claims: func(context.Context, string) (map[string]any, error) { return present, nil }})
+	large := map[string]any{"groups": strings.Repeat("a", 25_000)}
+	deep := map[string]any{"tree": json.RawMessage(strings.Repeat("[", 16) + strings.Repeat("]", 16))}
+	for cause, claims := range map[string]map[string]any{"too large": large, "nested more than 16": deep} {
+		_, err := a.Login(t.Context(), "42", sessions.Options{Claims: claims})
+		wantText(t, err, cause)
+		wantStatus(t, err, http.StatusBadRequest)
+	}
+
+	present = large
+	_, err := a.Login(t.Context(), "42", sessions.Options{Claims: map[string]any{"tenant": "acme"}})
+	wantText(t, err, "too large")
+	wantStatus(t, err, http.StatusInternalServerError)
+	a.wantListed("42")
+}
+
 func TestDeviceStaysText(t *testing.T) {
 	a := newApp(t, sessions.Config{MaxPerUser: 1})
 	for device, want := range map[string]string{

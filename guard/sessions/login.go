@@ -103,7 +103,7 @@ func (m *Manager) Login(ctx context.Context, user string, o Options) (Tokens, er
 		return Tokens{}, errSuperseded
 	}
 	if err != nil {
-		return Tokens{}, err
+		return Tokens{}, m.blameLoginClaims(row, err)
 	}
 	row.RefreshedAt = access.mintedAt
 	row.AccessUntil = access.expiresAt

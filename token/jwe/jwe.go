@@ -104,6 +104,8 @@ func Parse(raw string, maxDepth int, claim func(name string, dec *jsontext.Decod
 	switch {
 	case err == errCritical:
 		return nil, refuse(problem.ErrMalformed, "zip, crit and password-based encryption are not accepted")
+	case err == strict.ErrDepth:
+		return nil, refuse(problem.ErrMalformed, fmt.Sprintf("the header is nested more than %d levels deep", maxDepth))
 	case err != nil:
 		return nil, refuse(problem.ErrMalformed, "the header is not acceptable JSON")
 	case !slices.Contains([]string{"", names.JWT, "json"}, names.NormalType(h.cty)):

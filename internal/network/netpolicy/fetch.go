@@ -48,7 +48,9 @@ func RedactURL(rawURL string) string {
 // refuses.
 func Client(c *http.Client) *http.Client {
 	if c == nil {
-		c = &http.Client{Transport: http.DefaultTransport.(*http.Transport).Clone()}
+		transport := http.DefaultTransport.(*http.Transport).Clone()
+		transport.MaxConnsPerHost = 64 // Thousands of tenants may have their keys at one host.
+		c = &http.Client{Transport: transport}
 	}
 	fetching := *c
 	if fetching.Timeout == 0 {

@@ -47,7 +47,8 @@ func (r *reading) given(key string) bool { return r.values[key].source != "defau
 func (r *reading) autoDefaults() {
 	if r.hasDB {
 		for _, key := range []string{"store.kind", dataDirKey, "cluster.follow"} {
-			if text := r.values[key].text; r.given(key) && text != "" && (key != "store.kind" || text != "sql") {
+			text := strings.ToLower(r.values[key].text)
+			if r.given(key) && text != "" && (key != "store.kind" || text != "sql") {
 				cure := "remove guard.Config.DB"
 				if r.isLean && text != "memory" {
 					cure += " and " + importAuto

@@ -193,13 +193,14 @@ func (f field[T]) read(entry *T, v *yaml.Node) (want string) {
 			return "use " + err.Error()
 		}
 	case *string:
+		text := settingtext.Spell(v.Value, f.words)
 		switch {
 		case !plain:
 			return "use a single value"
-		case len(f.words) > 0 && !slices.Contains(f.words, v.Value):
+		case len(f.words) > 0 && !slices.Contains(f.words, text):
 			return "use " + strings.Join(f.words, " or ")
 		}
-		*to = v.Value
+		*to = text
 	}
 	return ""
 }

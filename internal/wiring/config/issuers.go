@@ -145,7 +145,8 @@ var issuerFields = []field[Issuer]{
 			"default for a preset that asks"),
 	in("sender-constrained", func(i *Issuer) any { return &i.SenderConstrained },
 		"how to treat sender-constrained tokens (cnf claim): refuse (the default), check (verify the DPoP proof or "+
-			"client certificate) or ignore (accept them as bearer tokens)"),
+			"client certificate) or ignore (accept them as bearer tokens)",
+		token.BoundRefuse, token.BoundCheck, token.BoundIgnore),
 	in("dpop-nonce", func(i *Issuer) any { return &i.DPoPNonce },
 		"set to true to require a nonce from this cluster in DPoP proofs, so that proofs cannot be signed far in advance"),
 	in("allow-no-exp", func(i *Issuer) any { return &i.AllowNoExp },
@@ -390,11 +391,14 @@ func (r *issuerReader) algorithms(key string, i *Issuer, n *yaml.Node) {
 	if len(i.Algorithms) == 0 {
 		i.Algorithms = preset.Fields{}.Algorithms(secret)
 	}
+	i.Algorithms = slices.Clone(i.Algorithms) // The list may be a preset's.
 	public := []string{
 		"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519",
 	}
 	symmetric := []string{"HS256", "HS384", "HS512"}
-	for _, a := range i.Algorithms {
+	for k, a := range i.Algorithms {
+		a = settingtext.Spell(a, slices.Concat(public, symmetric))
+		i.Algorithms[k] = a
 		switch isPublic, isSymmetric := slices.Contains(public, a), slices.Contains(symmetric, a); {
 		case !isPublic && !isSymmetric:
 			r.bad(key, a, n, "use "+strings.Join(slices.Concat(public, symmetric), ", "))

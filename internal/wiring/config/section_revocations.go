@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"rescind"
 	"rescind/internal/wiring/settingtext"
@@ -48,7 +49,7 @@ var ackValues = fmt.Sprintf("local, majority, all, or a number of other nodes up
 // ack reads revocations.ack. An empty value is for followers only; see followerAck.
 func ack(field *rescind.Ack) codec {
 	return single(field, rescind.Ack.String, func(s string) (rescind.Ack, error) {
-		a, err := rescind.ParseAck(s)
+		a, err := rescind.ParseAck(strings.ToLower(s))
 		if err != nil {
 			return 0, errors.New(ackValues)
 		}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +21,18 @@ func TestDurationsTakeDays(t *testing.T) {
 	c := mustLoad(t, nil, nil, "tokens: {issuers: [{issuer: a, jwks-file: f, refresh-window: 14d, access-lifetime: 1d}]}")
 	if i := c.Tokens.Issuers[0]; i.RefreshWindow != 14*day || i.AccessLifetime != day {
 		t.Errorf("got %v and %v", i.RefreshWindow, i.AccessLifetime)
+	}
+}
+
+func TestChoicesIgnoreLetterCase(t *testing.T) {
+	flags := []string{"--log.level=DEBUG", "--log.format=Json", "--revocations.ack=ALL", "--checks.on-stale=Serve"}
+	c := mustLoad(t, flags, nil, "tokens: {issuers: [{issuer: a, jwks-file: f, algorithms: [eddsa, rs256], "+
+		"logout-ends: BOTH, sender-constrained: Ignore}]}")
+	i := c.Tokens.Issuers[0]
+	got := fmt.Sprintln(c.Log.Level, c.Log.Format, c.Revocations.Ack, c.Checks.OnStale, i.Algorithms, i.LogoutEnds,
+		i.SenderConstrained)
+	if want := "DEBUG json all serve [EdDSA RS256] both ignore\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -40,14 +40,24 @@ func Tolerantly(text string, store func(string) error) error {
 // AnyText accepts every value.
 func AnyText(text string) (string, error) { return text, nil }
 
-// OneOf accepts the given words.
+// OneOf accepts the given words in any letter case, and returns them as they are given here.
 func OneOf(words ...string) Parser[string] {
 	return func(s string) (string, error) {
-		if !slices.Contains(words, s) {
+		if s = Spell(s, words); !slices.Contains(words, s) {
 			return "", errors.New(strings.Join(words, " or "))
 		}
 		return s, nil
 	}
+}
+
+// Spell returns the word that differs from s at most in letter case, or else s.
+func Spell(s string, words []string) string {
+	for _, word := range words {
+		if strings.EqualFold(s, word) {
+			return word
+		}
+	}
+	return s
 }
 
 // Name accepts the name of a cluster or a stream.

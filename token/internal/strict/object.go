@@ -3,6 +3,7 @@ package strict
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"sync"
@@ -16,6 +17,9 @@ const MaxKeyIDLen = 128
 // ErrJSON is the error for all unacceptable JSON. It gives no details, because the input comes from an unauthenticated
 // client.
 var ErrJSON = errors.New("not acceptable JSON")
+
+// ErrDepth is the ErrJSON of a value that is nested too deeply.
+var ErrDepth = fmt.Errorf("%w: nested too deeply", ErrJSON)
 
 // reader pairs a decoder with its buffer, so that both can be reused.
 type reader struct {
@@ -42,7 +46,7 @@ func ReadObject(raw []byte, maxDepth int, known []string, member func(name strin
 // readMembers is ReadObject without the check of letter case. It allocates nothing for the names in usual.
 func readMembers(raw []byte, maxDepth int, usual []string, member func(string, *jsontext.Decoder) error) error {
 	if tooDeep(raw, maxDepth) {
-		return ErrJSON
+		return ErrDepth
 	}
 	r := readers.Get().(*reader)
 	defer readers.Put(r)

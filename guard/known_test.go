@@ -1,0 +1,29 @@
+package guard_test
+
+import (
+	"bytes"
+	"testing"
+
+	"rescind"
+	"rescind/guard"
+	"rescind/internal/nodeapi"
+)
+
+// A member lets a cached token keep its hashes. The token must still see each later revocation.
+func TestKnownTokenSeesLaterRevocations(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		if node := nodeapi.Checker(g.Node()); nodeapi.CheckerFor(node)(rescind.Token{}) == node {
+			t.Error("the member remembers no hashes")
+		}
+		for _, scope := range []rescind.Scope{rescind.ScopeJTI, rescind.ScopeSID, rescind.ScopeSub, rescind.ScopeClientID} {
+			id := "of-" + scope.String()
+			raw := mint(claims{"jti": id, "sid": id, "sub": id, "client_id": id})
+			want(t, call(me(g), "/", raw), 200, id)
+			want(t, call(me(g), "/", raw), 200, id)
+
+			key := rescind.Key{Scope: scope, Issuer: guard.DefaultIssuer, ID: id}
+			must(g.Node().Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckLocal))
+			want(t, call(me(g), "/", raw), 401, "revoked")
+		}
+	})
+}
