@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind/guard"
+	"rescind/guard/sessions"
 )
 
 const usualRoundTrip = 2 * time.Millisecond
@@ -59,5 +60,52 @@ func BenchmarkStrictServer(b *testing.B) {
 				}
 			}, insert)
 		})
+	})
+}
+
+// The baseline is Suspend. Each user has one session.
+func BenchmarkForget(b *testing.B) {
+	const count = 50
+	benchEachServer(b, 0, func(b *testing.B, d benchDatabase) {
+		g := d.guard(b)
+		s := must(sessions.New(b.Context(), g, sessions.Config{}))(b)
+		prepare := func() func(int) error {
+			users := make([]string, count)
+			for i := range users {
+				users[i] = rand.Text()
+				must(s.Login(b.Context(), users[i], sessions.Options{}))(b)
+			}
+			return func(i int) error { return s.Forget(b.Context(), users[i]) }
+		}
+		compare(b, count, 1, prepare, func(int) error { return g.Suspend(b.Context(), rand.Text()) })
+	})
+}
+
+// The baseline is the login of a user with ten sessions. At the limit, each login also ends a session, so that case has
+// a second baseline: a user with ten sessions at a limit of ten.
+func BenchmarkLoginAmongManySessions(b *testing.B) {
+	const count = 10
+	benchEachServer(b, 0, func(b *testing.B, d benchDatabase) {
+		g := d.guard(b)
+
+		// Each call logs in another one of the users, so that they gain only one session in each iteration.
+		logins := func(limit, users, existing int) func(int) error {
+			s := must(sessions.New(b.Context(), g, sessions.Config{MaxPerUser: limit}))(b)
+			prefix := rand.Text()
+			login := func(i int) error {
+				_, err := s.Login(b.Context(), fmt.Sprint(prefix, i%users), sessions.Options{})
+				return err
+			}
+			timeCalls(b, users*existing, 1, login)
+			return login
+		}
+		run := func(name string, login, baseline func(int) error) {
+			b.Run(name, func(b *testing.B) { compare(b, count, 1, func() func(int) error { return login }, baseline) })
+		}
+
+		run("900", logins(0, 1, 900), logins(0, count, 10))
+		atLimit := logins(0, 1, 1000)
+		run("1000", atLimit, logins(0, count, 10))
+		run("1000 against a limit of 10", atLimit, logins(10, 1, 10))
 	})
 }

@@ -112,8 +112,8 @@ func (l longTables) callsFor(row int64) []statementCall {
 	const one, lifetime = int64(1), int64(3600)
 	digest, data, key := []byte(keyOf(row)), []byte("data"), []byte("key")
 	id := keyOf(row)
-	var nodes, ids []any
-	var digests, values sqldb.List
+	var nodes []any
+	var ids, digests, values sqldb.List
 	for i := range int64(128) {
 		nodes = append(nodes, row+1+i)
 		ids = append(ids, keyOf(row+1+i))
@@ -142,11 +142,12 @@ func (l longTables) callsFor(row int64) []statementCall {
 		{pattern: `^DELETE FROM rescind_claims`, args: []any{row}},
 
 		{pattern: `^INSERT INTO rescind_sessions`, args: []any{id, "app", id, "", "", "{}", key, key, one, one, one, one}},
-		{pattern: `^SELECT id, .*id = \$2`, args: ids[:1], columns: 12},
-		{pattern: `^SELECT id, .*id (IN|= ANY) `, args: ids, columns: 12},
-		{pattern: `^SELECT id, .*id > `, args: []any{id, int64(rowsPerStep)}, columns: 12},
+		{pattern: `^SELECT id FROM`, args: []any{id}, columns: 1},
+		{pattern: `^SELECT user_id, `, args: []any{ids}, columns: 3},
+		{pattern: `^SELECT id, .*id (IN|= ANY) `, args: []any{ids}, columns: 13},
+		{pattern: `^SELECT id, .*id > `, args: []any{id, int64(rowsPerStep)}, columns: 13},
 		{pattern: `^UPDATE rescind_sessions .* salt = `, args: []any{id, digest, digest, data, one, one}},
-		{pattern: `rescind_sessions .* id (IN|= ANY) `, args: ids[:32]},
+		{pattern: `rescind_sessions .* id (IN|= ANY) `, args: []any{ids}},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,6 +48,9 @@ func testSessionStore(t *testing.T, store sessionstore.Store) {
 	want := func(rows []sessionstore.Row, err error) func(...sessionstore.Row) {
 		return func(want ...sessionstore.Row) {
 			t.Helper()
+			for i := range rows {
+				rows[i].Seq = 0
+			}
 			if err != nil || fmt.Sprint(rows) != fmt.Sprint(want) {
 				t.Fatalf("got %+v and %v, want %+v", rows, err, want)
 			}
@@ -66,12 +70,19 @@ func testSessionStore(t *testing.T, store sessionstore.Store) {
 	do(func() error { return store.Insert(ctx, newer) })
 	want(store.OfUser(ctx, "zoë"))(newer, older)
 	want(store.After(ctx, "", 1))(newer)
-	if existing := must(store.Existing(ctx, []string{"C", "B"}))(t); fmt.Sprint(existing) != "[B]" {
-		t.Errorf("the rows %v exist, want B", existing)
+	want(store.GetAll(ctx, []string{"C", "B"}))(older)
+	want(store.GetAll(ctx, []string{"C", "D"}))()
+	if ids := must(store.IDsOf(ctx, "zoë"))(t); fmt.Sprint(slices.Sorted(slices.Values(ids))) != "[A B]" {
+		t.Errorf("the user has the rows %v, want A and B", ids)
 	}
-	if existing := must(store.Existing(ctx, []string{"C", "D"}))(t); len(existing) > 0 {
-		t.Errorf("the rows %v exist, want none", existing)
+	wantTally := func(user string, want sessionstore.Tally) {
+		t.Helper()
+		if got := must(store.TallyOf(ctx, user))(t); got != want {
+			t.Errorf("%s has %+v, want %+v", user, got, want)
+		}
 	}
+	wantTally("zoë", sessionstore.Tally{Rows: 2})
+	wantTally("zoe", sessionstore.Tally{})
 
 	rotated := older
 	rotated.TokenHash = []byte{1}
@@ -84,7 +95,7 @@ func testSessionStore(t *testing.T, store sessionstore.Store) {
 	}
 	want(store.After(ctx, "A", 5))(rotated)
 
-	ids := append(strings.Fields(strings.Repeat("unknown ", 40)), "B")
+	ids := append(strings.Fields(strings.Repeat("unknown ", 130)), "B")
 	do(func() error { return store.Close(ctx, ids) })
 	if must(store.Rotate(ctx, rotated.TokenHash, older))(t) {
 		t.Error("a closed row has rotated")
@@ -92,8 +103,28 @@ func testSessionStore(t *testing.T, store sessionstore.Store) {
 	if closed, _, err := store.Get(ctx, "B"); err != nil || closed.ID != "B" || !closed.IsClosed() {
 		t.Errorf("got %+v and %v, want a closed row", closed, err)
 	}
+	wantTally("zoë", sessionstore.Tally{Rows: 2, HasClosed: true})
 	do(func() error { return store.Delete(ctx, ids) })
 	want(store.OfUser(ctx, "zoë"))(newer)
+
+	// These users mean something in PostgreSQL's text of an array. The calls share their statements.
+	users := []string{`NULL`, `a,b`, `a`, `"a"`, `{a}`, ` a`, `a\`, `a\"`, `a","b`, `$1`}
+	rowOf := func(i int) sessionstore.Row {
+		row := older
+		row.ID = fmt.Sprint("special", i)
+		row.User = users[i]
+		return row
+	}
+	for i := range users {
+		do(func() error { return store.Insert(ctx, rowOf(i)) })
+	}
+	atOnce(len(users), func(i int) {
+		rows, _ := retrying(func() ([]sessionstore.Row, error) { return store.OfUser(ctx, users[i]) })
+		tally, _ := retrying(func() (sessionstore.Tally, error) { return store.TallyOf(ctx, users[i]) })
+		if len(rows) != 1 || rows[0].ID != rowOf(i).ID || tally.Rows != 1 {
+			t.Errorf("%s has the rows %+v and the tally %+v, want only its own row", users[i], rows, tally)
+		}
+	})
 }
 
 func TestSessionsInAnOutage(t *testing.T) {

@@ -12,8 +12,9 @@
 //     goes unnoticed.
 //   - A burst of refreshes does not delay logouts, because sessions leave two connections of the pool to the list.
 //   - A dump of the database mints nothing, because it holds only hashes of the refresh tokens.
-//   - A live session is one row of the table rescind_sessions. It takes no memory and no record in the list of
-//     revocations. The package creates the table, and deletes the rows that it does not need.
+//   - A live session is one row of the table rescind_sessions. It takes no record in the list of revocations, and no
+//     memory beyond a cache of a few megabytes. The package creates the table, and deletes the rows that it does not
+//     need.
 //
 // # Use
 //
@@ -54,6 +55,7 @@
 //	end.go           ends sessions
 //	logout.go        lets the guard's logouts take a refresh token
 //	limit.go         ends the sessions that a login displaces
+//	crowds.go        spares such a login the reading of hundreds of rows
 //	sweep.go         deletes the rows that are not needed
 //	tokens.go        the result of a login or a refresh
 //	handler.go       the HTTP routes

@@ -95,6 +95,9 @@ func (m *Manager) checkWithoutRows(user string, rows []sessionstore.Row) error {
 // Forget is for a deleted account. It calls the guard's LogoutUser, and deletes the user's rows with their devices and
 // addresses. A guard may lack one of the application's issuer names, as a script without Issuer.Issuer does. Forget
 // then ends the tokens, leaves the rows with that name, and returns an error.
+//
+// Unlike LogoutUser, Forget does not wait for the next second. So a token that the application mints for the same user
+// in that second may be refused. [Manager.Login] works at once.
 func (m *Manager) Forget(ctx context.Context, user string) error {
 	if err := checkUser(user); err != nil {
 		return err
@@ -103,16 +106,22 @@ func (m *Manager) Forget(ctx context.Context, user string) error {
 	// LogoutUser returns an InvalidError if the application's own tokens lack the user claim. It has stored its record
 	// in that case, so the rows are still deleted.
 	ctx = sessionstore.AsLogout(ctx)
-	logoutErr := m.guard.LogoutUser(ctx, user)
+	withoutWait, cancel := context.WithCancel(ctx)
+	cancel()
+	logoutErr := m.guard.LogoutUser(withoutWait, user)
 	_, isStored := errors.AsType[*rescind.InvalidError](logoutErr)
 	if logoutErr != nil && !isStored {
 		return logoutErr
 	}
+	if isLoggedOut(m.askList(sessionstore.Row{User: user, LoggedInAt: rescind.MillisOf(time.Now())})) {
+		time.Sleep(time.Millisecond) // A logout covers its own millisecond, and would refuse a login that begins in it.
+	}
 
-	rows, err := m.rowsOf(ctx, user)
+	all, err := m.store.OfUser(ctx, user)
 	if err != nil {
 		return err
 	}
+	rows := slices.DeleteFunc(slices.Clone(all), m.isOmitted)
 	laterLogins, _, err := m.separate(rows)
 	if err != nil {
 		return err
@@ -123,7 +132,7 @@ func (m *Manager) Forget(ctx context.Context, user string) error {
 	if err := m.store.Delete(ctx, idsOf(rows)); err != nil {
 		return err
 	}
-	return cmp.Or(logoutErr, m.checkNoneLeft(ctx, user))
+	return cmp.Or(logoutErr, m.checkNoneLeft(all))
 }
 
 // end revokes the sessions of rows, and then deletes the rows. It also revokes those that the list already refuses,

@@ -109,7 +109,8 @@ func (m *Manager) deleteFailedLoginsUntilClosed(ctx context.Context) {
 
 // deleteFailedLogins logs no error, because the failed logins have reported the outage.
 func (m *Manager) deleteFailedLogins(ctx context.Context) {
-	existing, err := m.store.Existing(ctx, m.failedLogins.ids())
+	rows, err := m.store.GetAll(ctx, m.failedLogins.ids())
+	existing := idsOf(rows)
 	if err == nil && len(existing) > 0 {
 		err = m.store.Delete(ctx, existing)
 	}

@@ -49,11 +49,10 @@ func (m *Manager) checkNoneForeign(ctx context.Context, rows []sessionstore.Row)
 	return nil
 }
 
-// checkNoneLeft returns an error if a user has foreign rows of the application for which this guard files logouts.
-func (m *Manager) checkNoneLeft(ctx context.Context, user string) error {
-	rows, err := m.store.OfUser(ctx, user)
-	if err != nil || !slices.ContainsFunc(rows, m.isForeign) {
-		return err
+// checkNoneLeft returns an error if rows has foreign ones of the application for which this guard files logouts.
+func (m *Manager) checkNoneLeft(rows []sessionstore.Row) error {
+	if !slices.ContainsFunc(rows, m.isForeign) {
+		return nil
 	}
 
 	filing, err := m.host.Filing()

@@ -79,14 +79,11 @@ func (m *Manager) displace(ctx context.Context, rows []sessionstore.Row, reason 
 	}
 
 	// Only a closed row shows for certain when the session's last access token expires.
-	var closed []sessionstore.Row
-	for user := range byUser {
-		own, err := m.rowsOf(ctx, user)
-		if err != nil {
-			return err
-		}
-		closed = append(closed, slices.DeleteFunc(own, isOpen)...)
+	closed, err := m.store.GetAll(ctx, idsOf(rows))
+	if err != nil {
+		return err
 	}
+	closed = slices.DeleteFunc(closed, isOpen)
 	return m.revokeAndDelete(ctx, m.briefRevocationsOf(closed), closed, reason)
 }
 
@@ -105,11 +102,12 @@ func (m *Manager) lacksCapacityFor(rows []sessionstore.Row) bool {
 // that a failed call has left closed. The rows of other ended sessions are left to the sweep, unless the user has too
 // many rows.
 func (m *Manager) surplusOf(ctx context.Context, user string, replaced []string) ([]sessionstore.Row, error) {
-	rows, err := m.rowsOf(ctx, user)
+	isOmitted := func(row sessionstore.Row) bool { return m.isOmitted(row) || slices.Contains(replaced, row.ID) }
+	rows, staying, err := m.contestedRowsOf(ctx, user, isOmitted)
 	if err != nil {
 		return nil, err
 	}
-	rows = slices.DeleteFunc(rows, func(row sessionstore.Row) bool { return slices.Contains(replaced, row.ID) })
+	rows = slices.DeleteFunc(rows, isOmitted)
 	counted, ended, err := m.separate(rows)
 	if err != nil {
 		return nil, err
@@ -119,13 +117,13 @@ func (m *Manager) surplusOf(ctx context.Context, user string, replaced []string)
 	var surplus []sessionstore.Row
 	for _, row := range ended {
 		switch {
-		case row.IsClosed(), len(rows) > maxRowsPerUser:
+		case row.IsClosed(), staying+len(rows) > maxRowsPerUser:
 			surplus = append(surplus, row)
 		case mayRevive(row) && m.checkLive(row) == errTimedOut:
 			counted = append(counted, row)
 		}
 	}
-	return append(surplus, counted[min(len(counted), m.config.MaxPerUser):]...), nil
+	return append(surplus, counted[min(len(counted), m.config.MaxPerUser-staying):]...), nil
 }
 
 // briefRevocationsOf returns the revocations that end the access tokens of rows, and last no longer than those tokens.

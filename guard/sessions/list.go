@@ -64,8 +64,11 @@ func (m *Manager) rowOf(ctx context.Context, id string) (sessionstore.Row, error
 // rowsOf returns the rows of a user, the newest first. It omits foreign rows, and those of failed logins.
 func (m *Manager) rowsOf(ctx context.Context, user string) ([]sessionstore.Row, error) {
 	rows, err := m.store.OfUser(ctx, user)
-	isOmitted := func(row sessionstore.Row) bool { return m.isForeign(row) || m.failedLogins.has(row.ID) }
-	return slices.DeleteFunc(rows, isOmitted), err
+	return slices.DeleteFunc(rows, m.isOmitted), err
+}
+
+func (m *Manager) isOmitted(row sessionstore.Row) bool {
+	return m.isForeign(row) || m.failedLogins.has(row.ID)
 }
 
 // separate divides rows into those of live sessions and the others, and keeps their order.
@@ -123,7 +126,11 @@ func (m *Manager) isClientRevoked(row sessionstore.Row) bool {
 
 // refusesClient reports whether the list refuses a token of the session's client that was issued at the given time.
 func (m *Manager) refusesClient(row sessionstore.Row, issuedAt rescind.Millis) bool {
-	for _, client := range m.clientsOf(row) {
+	return m.refusesOneOf(m.clientsOf(row), issuedAt)
+}
+
+func (m *Manager) refusesOneOf(clients []string, issuedAt rescind.Millis) bool {
+	for _, client := range clients {
 		for _, issuer := range m.issuerNames {
 			lookup := rescind.Token{Issuer: issuer, ClientID: client, IssuedAt: issuedAt}
 			if m.guard.Node().Check(lookup) == rescind.Revoked {

@@ -197,6 +197,22 @@ func (s worldStore) Get(ctx context.Context, id string) (sessionstore.Row, bool,
 	return s.Store.Get(ctx, id)
 }
 
+func (s worldStore) GetAll(ctx context.Context, ids []string) ([]sessionstore.Row, error) {
+	if isOfRequest := ctx.Done() == nil; isOfRequest { // The search for failed logins has a context that can end.
+		if err := s.world.beginStatement(); err != nil {
+			return nil, err
+		}
+	}
+	return s.Store.GetAll(ctx, ids)
+}
+
+func (s worldStore) TallyOf(ctx context.Context, user string) (sessionstore.Tally, error) {
+	if err := s.world.beginStatement(); err != nil {
+		return sessionstore.Tally{}, err
+	}
+	return s.Store.TallyOf(ctx, user)
+}
+
 func (s worldStore) OfUser(ctx context.Context, user string) ([]sessionstore.Row, error) {
 	if err := s.world.beginStatement(); err != nil {
 		return nil, err

@@ -1,95 +1,107 @@
 package sessionstore
 
 import (
+	"container/list"
 	"context"
+	"slices"
 	"sync"
 )
 
-// lookup reads the rows that have a given value in one column. Logouts that wait at the same time share a statement.
+// lookup reads what the table has for one key. Calls that wait at the same time share a statement: the first that gets
+// its turn also reads for those behind it.
 //
 // Anybody can invent a refresh token, and only the table shows that it has no session. With a statement for each, a
-// flood of such logouts would fill the line in which the genuine ones wait. Sharing also lets an application force
-// thousands of refreshes at once.
-type lookup struct {
+// flood of such logouts would hold up the genuine ones. Sharing also lets an application force thousands of refreshes
+// at once.
+type lookup[T any] struct {
 	queue *queue
-	keyOf func(Row) string
+	query sharedQuery[T]
 
-	// query reads the rows of at most keysPerQuery keys. Its caller has a turn.
-	query func(ctx context.Context, keys []string) ([]Row, error)
-
-	mu      sync.Mutex // mu guards these fields, and the keys of the open batch.
-	open    *batch     // This batch waits for its turn, and takes further keys. It may be nil.
-	waiting int        // The batches that wait for their turn have this many keys.
+	// mu guards the lists, which hold each *request whose statement has not begun. Logouts have their own list, so that
+	// their turns serve only logouts.
+	mu              sync.Mutex
+	logouts, others list.List
 }
 
-// batch is one shared statement. The call that has added the first key runs it.
-type batch struct {
-	keys []string
+// sharedQuery reads the results for at most maxKeys keys. Its caller has a turn.
+type sharedQuery[T any] func(ctx context.Context, keys []string) (map[string][]T, error)
 
-	done chan struct{} // It is closed once the fields below are set.
-	rows []Row
-	err  error
+// request is one call of lookup.read.
+type request[T any] struct {
+	key       string
+	leaveLine func()
+	isTaken   bool // The request has left its list. lookup.mu guards this field.
+
+	done    chan struct{} // It is closed once the fields below are set.
+	results []T
+	err     error
 }
 
-// read returns the rows with this key. The statement begins after the call, so it sees every earlier write.
-func (l *lookup) read(ctx context.Context, key string) ([]Row, error) {
-	if !callOf(ctx).isLogout {
-		if err := l.queue.enter(ctx); err != nil {
-			return nil, err
-		}
-		defer l.queue.leave()
-		return l.query(ctx, []string{key})
+// read returns the results for a key. The statement begins after the call, so it sees every earlier write.
+func (l *lookup[T]) read(ctx context.Context, key string) ([]T, error) {
+	inLine, leaveLine := context.WithCancel(ctx)
+	defer leaveLine()
+	own := &request[T]{key: key, leaveLine: leaveLine, done: make(chan struct{})}
+	waiting := &l.others
+	if callOf(ctx).isLogout {
+		waiting = &l.logouts
+	}
+	l.mu.Lock()
+	place := waiting.PushBack(own)
+	l.mu.Unlock()
+
+	if err := l.queue.enter(inLine); err == nil {
+		l.run(ctx, l.take(waiting, place, maxKeys))
+		l.queue.leave()
+	} else if isUnserved := len(l.take(waiting, place, 1)) > 0; isUnserved {
+		return nil, unavailable(err)
 	}
 
-	b, isFirst := l.join(key)
-	if b == nil {
-		return nil, ErrBusy
+	select {
+	case <-own.done:
+	case <-ctx.Done():
 	}
-	if isFirst {
-		l.run(ctx, b)
+	if !hasCome(own.done) {
+		return nil, ctx.Err()
 	}
-	<-b.done
-
-	var own []Row
-	for _, row := range b.rows {
-		if l.keyOf(row) == key {
-			own = append(own, row)
-		}
-	}
-	return own, b.err
+	return own.results, unavailable(own.err)
 }
 
-// join adds a key to the open batch. It returns nil if too many calls are waiting.
-func (l *lookup) join(key string) (_ *batch, isFirst bool) {
+// take removes up to limit requests from a list, beginning with the caller's own. It returns none if another call has
+// taken that request.
+func (l *lookup[T]) take(waiting *list.List, own *list.Element, limit int) (batch []*request[T]) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.waiting >= maxWaiting {
-		return nil, false
+	if own.Value.(*request[T]).isTaken {
+		return nil
 	}
-	if l.open == nil || len(l.open.keys) == keysPerQuery {
-		l.open = &batch{done: make(chan struct{})}
+	for next := own; next != nil && len(batch) < limit; next = waiting.Front() {
+		r := waiting.Remove(next).(*request[T])
+		r.isTaken = true
+		r.leaveLine()
+		batch = append(batch, r)
 	}
-	l.open.keys = append(l.open.keys, key)
-	l.waiting++
-	return l.open, len(l.open.keys) == 1
+	return batch
 }
 
-func (l *lookup) run(ctx context.Context, b *batch) {
-	defer close(b.done)
-	b.err = l.queue.enter(ctx)
-	l.stopJoins(b)
-	if b.err != nil {
+// run answers a batch with one statement.
+func (l *lookup[T]) run(ctx context.Context, batch []*request[T]) {
+	if len(batch) == 0 {
 		return
 	}
-	defer l.queue.leave()
-	b.rows, b.err = l.query(ctx, b.keys)
-}
+	if len(batch) > 1 {
+		ctx = context.WithoutCancel(ctx) // One caller must not fail the others.
+	}
+	var keys []string
+	for _, r := range batch {
+		keys = append(keys, r.key)
+	}
 
-func (l *lookup) stopJoins(b *batch) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.waiting -= len(b.keys)
-	if l.open == b {
-		l.open = nil
+	byKey, err := l.query(ctx, keys)
+	for _, r := range batch {
+		if r.err = err; err == nil {
+			r.results = slices.Clone(byKey[r.key]) // Two requests may have one key, and a caller may change its results.
+		}
+		close(r.done)
 	}
 }

@@ -10,7 +10,8 @@ import (
 
 // memory is a Store for tests. Like a database, it does nothing for a context that has ended.
 type memory struct {
-	mu     sync.Mutex // mu guards both maps, which hold the same rows.
+	mu     sync.Mutex // mu guards the fields below. Both maps hold the same rows.
+	seq    int64
 	byID   map[string]*Row
 	byUser map[string][]*Row // Each user's rows are in the order of their insertion.
 }
@@ -35,6 +36,8 @@ func (m *memory) Insert(ctx context.Context, row Row) error {
 	row.User = strings.Clone(row.User) // Some web frameworks reuse the memory of a request's strings.
 	return m.do(ctx, func() {
 		if m.byID[row.ID] == nil {
+			m.seq++
+			row.Seq = m.seq
 			m.byID[row.ID] = &row
 			m.byUser[row.User] = append(m.byUser[row.User], &row)
 		}
@@ -60,9 +63,25 @@ func (m *memory) OfUser(ctx context.Context, user string) (rows []Row, err error
 	return rows, err
 }
 
-func (m *memory) Existing(ctx context.Context, ids []string) (existing []string, err error) {
-	err = m.each(ctx, ids, func(row *Row) { existing = append(existing, row.ID) })
-	return existing, err
+func (m *memory) IDsOf(ctx context.Context, user string) (ids []string, err error) {
+	err = m.do(ctx, func() {
+		for _, row := range m.byUser[user] {
+			ids = append(ids, row.ID)
+		}
+	})
+	return ids, err
+}
+
+func (m *memory) TallyOf(ctx context.Context, user string) (tally Tally, err error) {
+	err = m.do(ctx, func() {
+		tally = Tally{Rows: len(m.byUser[user]), HasClosed: slices.ContainsFunc(m.byUser[user], (*Row).IsClosed)}
+	})
+	return tally, err
+}
+
+func (m *memory) GetAll(ctx context.Context, ids []string) (rows []Row, err error) {
+	err = m.each(ctx, ids, func(row *Row) { rows = append(rows, *row) })
+	return rows, err
 }
 
 func (m *memory) After(ctx context.Context, after string, limit int) (rows []Row, err error) {

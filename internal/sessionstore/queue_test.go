@@ -119,32 +119,73 @@ func TestCallbackCountsWhileItHasAConnection(t *testing.T) {
 	})
 }
 
-func TestWaitingLogoutsShareAQuery(t *testing.T) {
+// echo returns a lookup whose only turn is taken. Its query takes a second, and finds each key.
+func echo(t *testing.T, queries *int) *lookup[string] {
+	query := func(ctx context.Context, keys []string) (map[string][]string, error) {
+		*queries++
+		time.Sleep(time.Second)
+		byKey := map[string][]string{}
+		for _, key := range keys {
+			byKey[key] = []string{key}
+		}
+		return byKey, ctx.Err()
+	}
+	return &lookup[string]{queue: occupiedQueue(t), query: query}
+}
+
+func TestWaitingCallsShareAQuery(t *testing.T) {
+	for _, mark := range []func(context.Context) context.Context{AsLogout, AsCall} {
+		synctest.Test(t, func(t *testing.T) {
+			queries := 0
+			l := echo(t, &queries)
+			var calls sync.WaitGroup
+			for i := range 2*maxKeys + 1 {
+				calls.Go(func() {
+					key := fmt.Sprint(i)
+					if found, err := l.read(mark(t.Context()), key); err != nil || fmt.Sprint(found) != "["+key+"]" {
+						t.Errorf("the call for %s has got %v and %v", key, found, err)
+					}
+				})
+			}
+			synctest.Wait()
+			l.queue.leave()
+			calls.Wait()
+			if queries != 3 {
+				t.Errorf("the calls have made %d queries, want 3", queries)
+			}
+		})
+	}
+}
+
+func TestCallThatGivesUpFailsNoOtherOfItsQuery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queries := 0
-		l := &lookup{queue: occupiedQueue(t), keyOf: func(row Row) string { return row.ID }}
-		l.query = func(_ context.Context, keys []string) (rows []Row, _ error) {
-			queries++
-			for _, key := range keys {
-				rows = append(rows, Row{ID: key})
-			}
-			return rows, nil
-		}
-
+		l := echo(t, &queries)
 		var calls sync.WaitGroup
-		for i := range 2*keysPerQuery + 1 {
+		for _, c := range []struct {
+			name     string
+			patience time.Duration
+			want     error
+		}{
+			{name: "gives up in line", patience: 500 * time.Millisecond, want: context.DeadlineExceeded},
+			{name: "gives up during its own query", patience: 1500 * time.Millisecond},
+			{name: "gives up during another's query", patience: 1500 * time.Millisecond, want: context.DeadlineExceeded},
+			{name: "waits", patience: time.Minute},
+		} {
 			calls.Go(func() {
-				id := fmt.Sprint(i)
-				if rows, err := l.read(AsLogout(t.Context()), id); err != nil || len(rows) != 1 || rows[0].ID != id {
-					t.Errorf("the logout of %s has got %v and %v", id, rows, err)
+				ctx, cancel := context.WithTimeout(t.Context(), c.patience)
+				defer cancel()
+				if _, err := l.read(ctx, c.name); err != c.want {
+					t.Errorf("the call that %s has got %v, want %v", c.name, err, c.want)
 				}
 			})
+			synctest.Wait()
 		}
-		synctest.Wait()
+		time.Sleep(time.Second)
 		l.queue.leave()
 		calls.Wait()
-		if queries != 3 {
-			t.Errorf("the logouts have made %d queries, want 3", queries)
+		if queries != 1 || l.others.Len() != 0 || l.queue.running != 0 {
+			t.Errorf("after %d queries, %d calls wait and %d have a turn", queries, l.others.Len(), l.queue.running)
 		}
 	})
 }

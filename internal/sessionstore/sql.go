@@ -29,15 +29,17 @@ type database struct {
 	list string // This name separates the sessions of applications that share the table.
 
 	queue        *queue
-	byID, byUser *lookup
+	byID, byUser *lookup[Row]
+	tallies      *lookup[Tally]
 }
 
 // NewSQL returns the Store of a list in db. It does not use the database. Each method creates a missing table.
 func NewSQL(db *sql.DB, list string) Store {
 	d := &database{pool: sqldb.New(db), list: list, queue: &queue{stats: statsOf(db)}}
 	d.pool.HandOverWhile(d.queue.isBusy)
-	d.byID = d.newLookup(selectByID, func(row Row) string { return row.ID })
-	d.byUser = d.newLookup(selectOfUser, func(row Row) string { return row.User })
+	d.byID = &lookup[Row]{queue: d.queue, query: d.rowsBy(selectByID, func(row Row) string { return row.ID })}
+	d.byUser = &lookup[Row]{queue: d.queue, query: d.rowsBy(selectOfUser, func(row Row) string { return row.User })}
+	d.tallies = &lookup[Tally]{queue: d.queue, query: d.queryTallies}
 	return d
 }
 
@@ -54,14 +56,31 @@ func statsOf(db *sql.DB) func() sql.DBStats {
 	}
 }
 
-func (d *database) newLookup(by selection, keyOf func(Row) string) *lookup {
-	query := func(ctx context.Context, keys []string) ([]Row, error) {
-		if len(keys) == 1 {
-			return d.query(ctx, by.one, d.list, keys[0])
+// rowsBy returns the query of a lookup of rows.
+func (d *database) rowsBy(statement sqldb.SQL, keyOf func(Row) string) sharedQuery[Row] {
+	return func(ctx context.Context, keys []string) (map[string][]Row, error) {
+		rows, err := d.query(ctx, statement, d.list, listOf(keys))
+		byKey := map[string][]Row{}
+		for _, row := range rows {
+			byKey[keyOf(row)] = append(byKey[keyOf(row)], row)
 		}
-		return d.query(ctx, by.many, d.keyArguments(keys, keysPerQuery)...)
+		return byKey, err
 	}
-	return &lookup{queue: d.queue, keyOf: keyOf, query: query}
+}
+
+func (d *database) queryTallies(ctx context.Context, users []string) (map[string][]Tally, error) {
+	var user string
+	var tally Tally
+	byUser := map[string][]Tally{}
+	err := d.use(ctx, func() error {
+		columns := []any{&user, &tally.Rows, &tally.HasClosed}
+		_, err := d.pool.Query(ctx, selectTallies, []any{d.list, listOf(users)}, columns, func() error {
+			byUser[user] = []Tally{tally}
+			return nil
+		})
+		return err
+	})
+	return byUser, err
 }
 
 func (d *database) PoolSize() int { return d.queue.stats().MaxOpenConnections }
@@ -86,34 +105,63 @@ func (d *database) Insert(ctx context.Context, row Row) error {
 	return err
 }
 
+// Get shares only the statements of logouts. A refresh calls the application next, whose queries may use the same pool.
+// A whole batch of those would leave the list no connection.
 func (d *database) Get(ctx context.Context, id string) (Row, bool, error) {
-	rows, err := d.byID.read(ctx, id)
+	var rows []Row
+	var err error
+	if callOf(ctx).isLogout {
+		rows, err = d.byID.read(ctx, id)
+	} else {
+		rows, err = d.GetAll(ctx, []string{id})
+	}
 	if len(rows) == 0 {
-		return Row{}, false, unavailable(err)
+		return Row{}, false, err
 	}
 	return rows[0], true, nil
 }
 
-func (d *database) OfUser(ctx context.Context, user string) ([]Row, error) {
-	rows, err := d.byUser.read(ctx, user)
-	return rows, unavailable(err)
-}
-
-func (d *database) Existing(ctx context.Context, ids []string) ([]string, error) {
-	var existing []string
-	for chunk := range slices.Chunk(ids, keysPerQuery) {
+func (d *database) GetAll(ctx context.Context, ids []string) (all []Row, _ error) {
+	for chunk := range slices.Chunk(ids, maxKeys) {
 		err := d.inTurn(ctx, func() error {
-			rows, err := d.byID.query(ctx, chunk)
-			for _, row := range rows {
-				existing = append(existing, row.ID)
-			}
+			rows, err := d.query(ctx, selectByID, d.list, listOf(chunk))
+			all = append(all, rows...)
 			return err
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	return existing, nil
+	return all, nil
+}
+
+// OfUser sorts the rows itself, which takes a fraction of the time that MySQL needs for such wide rows.
+func (d *database) OfUser(ctx context.Context, user string) ([]Row, error) {
+	rows, err := d.byUser.read(ctx, user)
+	slices.SortFunc(rows, NewestFirst)
+	return rows, err
+}
+
+func (d *database) IDsOf(ctx context.Context, user string) (ids []string, err error) {
+	var id string
+	query := func() error {
+		ids = nil
+		_, err := d.pool.Query(ctx, selectIDs, []any{d.list, user}, []any{&id}, func() error {
+			ids = append(ids, id)
+			return nil
+		})
+		return err
+	}
+	err = d.inTurn(ctx, func() error { return d.use(ctx, query) })
+	return ids, err
+}
+
+func (d *database) TallyOf(ctx context.Context, user string) (Tally, error) {
+	tallies, err := d.tallies.read(ctx, user)
+	if len(tallies) == 0 {
+		return Tally{}, err
+	}
+	return tallies[0], nil
 }
 
 func (d *database) After(ctx context.Context, id string, limit int) (rows []Row, err error) {
@@ -148,21 +196,19 @@ func (d *database) Delete(ctx context.Context, ids []string) error {
 
 // change runs a statement of changeRows for all ids, in chunks.
 func (d *database) change(ctx context.Context, statement sqldb.SQL, ids []string) error {
-	for chunk := range slices.Chunk(ids, idsPerChange) {
-		if _, err := d.exec(ctx, chunk, statement, d.keyArguments(chunk, idsPerChange)...); err != nil {
+	for chunk := range slices.Chunk(ids, maxKeys) {
+		if _, err := d.exec(ctx, chunk, statement, d.list, listOf(chunk)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// keyArguments returns the arguments of a statement that takes count keys. It repeats the keys if there are fewer.
-func (d *database) keyArguments(keys []string, count int) []any {
-	args := []any{d.list}
-	for i := range count {
-		args = append(args, keys[i%len(keys)])
+func listOf(keys []string) (list sqldb.List) {
+	for _, key := range keys {
+		list = append(list, key)
 	}
-	return args
+	return list
 }
 
 // exec waits for a turn, and runs a write of the sessions with these IDs.
@@ -181,7 +227,7 @@ func (d *database) query(ctx context.Context, statement sqldb.SQL, args ...any) 
 	var rows []Row
 	var row Row
 	columns := []any{
-		&row.ID, &row.Issuer, &row.User, &row.Device, &row.IP, &row.Claims, &row.TokenHash, &row.Salt,
+		&row.ID, &row.Seq, &row.Issuer, &row.User, &row.Device, &row.IP, &row.Claims, &row.TokenHash, &row.Salt,
 		(*int64)(&row.LoggedInAt), (*int64)(&row.RefreshedAt), (*int64)(&row.ExpiresAt), (*int64)(&row.AccessUntil),
 	}
 	collect := func() error {

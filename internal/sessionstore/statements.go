@@ -46,8 +46,23 @@ var (
 			ON DUPLICATE KEY UPDATE id = id`,
 	}
 
-	selectByID   = selectBy(`id`, ``)
-	selectOfUser = selectBy(`user_id`, `ORDER BY seq DESC, id`)
+	selectByID   = selectBy(`id`)
+	selectOfUser = selectBy(`user_id`)
+
+	selectIDs = sqldb.SQL{
+		Postgres: `SELECT id FROM rescind_sessions WHERE cluster = $1 AND user_id = $2 AND ` + sqldb.PostgresIsPrimary,
+		MySQL:    `SELECT id FROM rescind_sessions` + mysqlByUser + `user_id = $2 AND ` + sqldb.MySQLIsPrimary,
+	}
+
+	// MySQL counts in its index alone. It would take ten times as long if it also visited each row.
+	selectTallies = sqldb.SQL{
+		Postgres: `SELECT user_id, COUNT(*), bool_or(token_hash = '') FROM rescind_sessions
+			WHERE cluster = $1 AND user_id` + postgresIn + ` AND ` + sqldb.PostgresIsPrimary + ` GROUP BY user_id`,
+		MySQL: `SELECT user_id, COUNT(*), IF(COUNT(*) > ` + strconv.Itoa(FewRows) + `, 0,
+			EXISTS (SELECT 1 FROM rescind_sessions` + mysqlByUser + `user_id = own.user_id AND token_hash = ''))
+			FROM rescind_sessions AS own` + mysqlByUser + `user_id` + mysqlIn + ` AND ` + sqldb.MySQLIsPrimary + `
+			GROUP BY user_id`,
+	}
 
 	// The subquery hides the limit from PostgreSQL's planner. In a table without statistics, it would otherwise sort
 	// all remaining rows for each step.
@@ -73,7 +88,7 @@ var (
 // Statements returns all statements above, for the test that counts the rows which real servers read for them.
 func Statements() []sqldb.SQL {
 	return []sqldb.SQL{
-		insertRow, selectByID.one, selectByID.many, selectOfUser.one, selectOfUser.many, selectAfter, selectIssuer,
+		insertRow, selectByID, selectOfUser, selectIDs, selectTallies, selectAfter, selectIssuer,
 		rotateRow, closeRows, deleteRows,
 	}
 }
@@ -95,63 +110,43 @@ var timeColumns = []string{"logged_in_at", "refreshed_at", "expires_at", "access
 
 // postgresSelect returns a query for the fields of Row.
 func postgresSelect(condition, order string) string {
-	return `SELECT id, issuer, user_id, device, ip, claims, token_hash, salt, ` + apply(postgresMillis, timeColumns...) +
+	return `SELECT id, seq, issuer, user_id, device, ip, claims, token_hash, salt, ` +
+		apply(postgresMillis, timeColumns...) +
 		` FROM rescind_sessions WHERE cluster = $1 AND ` + condition + ` AND ` + sqldb.PostgresIsPrimary + ` ` + order
 }
 
 // mysqlSelect is postgresSelect for MySQL. It asks for text as bytes, whatever the connection's character set.
 func mysqlSelect(condition, order string) string {
-	return `SELECT id, issuer, user_id, ` + apply(mysqlBytes, "device", "ip", "claims") + `, token_hash, salt, ` +
+	return `SELECT id, seq, issuer, user_id, ` + apply(mysqlBytes, "device", "ip", "claims") + `, token_hash, salt, ` +
 		apply(mysqlMillis, timeColumns...) +
 		` FROM rescind_sessions WHERE cluster = $1 AND ` + condition + ` AND ` + sqldb.MySQLIsPrimary + ` ` + order
 }
 
-// A statement takes a fixed number of keys, so that its text is fixed too.
+// maxKeys is how many IDs or users a statement takes, as the sqldb.List in $2.
+const maxKeys = 128
+
 const (
-	keysPerQuery = 128
-	idsPerChange = 32
+	// The subquery hides the number of keys from the planner. In a table without statistics, the planner would otherwise
+	// read all of the cluster's sessions instead of looking up each key.
+	postgresIn = ` = ANY ((SELECT $2::text)::text[])`
+	mysqlIn    = ` IN ($2)`
+
+	// If one user has a large share of the rows, MySQL would otherwise read all of the cluster's sessions.
+	mysqlByUser = ` IGNORE INDEX (PRIMARY) WHERE cluster = $1 AND `
 )
 
-// selection holds the queries for one value of a column, and for keysPerQuery values.
-type selection struct{ one, many sqldb.SQL }
-
-func selectBy(column, order string) selection {
-	return selection{
-		one: sqldb.SQL{
-			Postgres: postgresSelect(column+` = $2`, order),
-			MySQL:    mysqlSelect(column+` = $2`, order),
-		},
-		many: sqldb.SQL{
-			Postgres: postgresSelect(column+postgresIn(keysPerQuery), order),
-			MySQL:    mysqlSelect(column+mysqlIn(keysPerQuery), order),
-		},
-	}
+// selectBy returns a query for the rows that have one of the keys in a column.
+func selectBy(column string) sqldb.SQL {
+	return sqldb.SQL{Postgres: postgresSelect(column+postgresIn, ``), MySQL: mysqlSelect(column+mysqlIn, ``)}
 }
 
-// changeRows completes an UPDATE or a DELETE of the rows with idsPerChange IDs.
+// changeRows completes an UPDATE or a DELETE of the rows whose IDs are the keys.
 func changeRows(change string) sqldb.SQL {
 	text := change + ` WHERE cluster = $1 AND id`
 	return sqldb.SQL{
-		Postgres: text + postgresIn(idsPerChange) + sqldb.PostgresDurably,
-		MySQL:    text + mysqlIn(idsPerChange) + ` AND ` + sqldb.MySQLCommits,
+		Postgres: text + postgresIn + sqldb.PostgresDurably,
+		MySQL:    text + mysqlIn + ` AND ` + sqldb.MySQLCommits,
 	}
-}
-
-// postgresIn compares a column with count keys. The subquery hides their number from the planner. In a table without
-// statistics, the planner would otherwise read all of the cluster's sessions instead of looking up each key.
-func postgresIn(count int) string {
-	return ` = ANY ((SELECT ARRAY[` + keyParameters(count) + `])::text[])`
-}
-
-func mysqlIn(count int) string { return ` IN (` + keyParameters(count) + `)` }
-
-// keyParameters returns a list of parameters that begins with $2.
-func keyParameters(count int) string {
-	var parameters []string
-	for i := range count {
-		parameters = append(parameters, "$"+strconv.Itoa(2+i))
-	}
-	return strings.Join(parameters, ", ")
 }
 
 // apply converts each expression, and returns the results as a list.

@@ -8,6 +8,7 @@
 package sessionstore
 
 import (
+	"cmp"
 	"context"
 
 	"rescind"
@@ -16,6 +17,9 @@ import (
 // Row is one session. Its strings are valid UTF-8 without NUL. Nobody changes the contents of its byte slices.
 type Row struct {
 	ID string
+
+	// Seq is the store's number for the row, and never changes. Insert ignores it.
+	Seq int64
 
 	// Issuer is the name that the guard's issuer had at the login. Guards with different issuers may share a list, and
 	// their users are different people.
@@ -44,6 +48,20 @@ type Row struct {
 // IsClosed reports whether [Store.Close] has closed the row.
 func (r Row) IsClosed() bool { return len(r.TokenHash) == 0 }
 
+// NewestFirst orders the rows of a user, the last inserted first. All replicas see the same order.
+func NewestFirst(a, b Row) int { return cmp.Or(cmp.Compare(b.Seq, a.Seq), cmp.Compare(a.ID, b.ID)) }
+
+// Tally describes the rows of a user.
+type Tally struct {
+	Rows int
+
+	// HasClosed reports a closed row. Among more than FewRows, it may be false although there is one.
+	HasClosed bool
+}
+
+// FewRows is how many rows of a user cost little more to read than to count.
+const FewRows = 32
+
 // Store holds the sessions of one list. Its methods are safe for concurrent use.
 //
 // A write is durable once it has returned nil, and every later read sees it, at any replica. After an error, a write
@@ -55,11 +73,17 @@ type Store interface {
 	// Get returns the row with this ID.
 	Get(ctx context.Context, id string) (_ Row, found bool, _ error)
 
-	// OfUser returns the rows of a user, the last inserted first. All replicas see the same order.
+	// GetAll returns the rows with these IDs, in any order.
+	GetAll(ctx context.Context, ids []string) ([]Row, error)
+
+	// OfUser returns the rows of a user, in the order of NewestFirst.
 	OfUser(ctx context.Context, user string) ([]Row, error)
 
-	// Existing returns those of ids that have a row.
-	Existing(ctx context.Context, ids []string) ([]string, error)
+	// IDsOf returns the IDs of those rows, in any order.
+	IDsOf(ctx context.Context, user string) ([]string, error)
+
+	// TallyOf counts those rows.
+	TallyOf(ctx context.Context, user string) (Tally, error)
 
 	// After returns the first rows whose IDs are greater than id, in the order of their IDs.
 	After(ctx context.Context, id string, limit int) ([]Row, error)

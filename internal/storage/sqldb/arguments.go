@@ -7,24 +7,26 @@ import (
 	"strings"
 )
 
-// List is one argument with several values, which are all int64 or all []byte. It must not be empty. MySQL gets the
-// values with commas between them. PostgreSQL gets the text of an array, because drivers differ in how they pass one.
+// List is one argument with several values of one type. It must not be empty. MySQL gets the values with commas between
+// them. PostgreSQL gets the text of an array, because drivers differ in how they pass one.
 type List []any
+
+var escapeInArray = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // String returns the text of PostgreSQL's array.
 func (l List) String() string {
-	b := []byte{'{'}
-	for i, value := range l {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		if data, isData := value.([]byte); isData {
-			b = hex.AppendEncode(append(b, `\\x`...), data)
-		} else {
-			b = strconv.AppendInt(b, value.(int64), 10)
+	var entries []string
+	for _, value := range l {
+		switch value := value.(type) {
+		case string:
+			entries = append(entries, `"`+escapeInArray.Replace(value)+`"`)
+		case []byte:
+			entries = append(entries, `\\x`+hex.EncodeToString(value))
+		default:
+			entries = append(entries, strconv.FormatInt(value.(int64), 10))
 		}
 	}
-	return string(append(b, '}'))
+	return "{" + strings.Join(entries, ",") + "}"
 }
 
 // Table is an argument for MySQL, which has nothing like PostgreSQL's unnest. It becomes a query whose columns are the
