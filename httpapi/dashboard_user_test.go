@@ -209,3 +209,36 @@ func TestTheFormsNameAWrongInput(t *testing.T) {
 	wantOnPage(t, p.post("revoke", noID), "The pasted token will be rejected.", "!sha256")
 	wantOnPage(t, p.RevokeByForm(p.cookie, noID).Body.String(), "The pasted token of", "!sha256")
 }
+
+func TestTheFormRefusesWhatIsKnownToEndNothing(t *testing.T) {
+	t.Parallel()
+	p := newUserPages(t, "valid")
+	const unchanged = "This request has changed nothing: "
+	misspelt := apitest.Issuer + "/"
+	for says, form := range map[string]url.Values{
+		"closest trusted issuer": {"scope": {"sub"}, "id": {"alice"}, "iss": {misspelt}},
+		"is not trusted":         {"scope": {"suspend"}, "id": {"alice"}, "iss": {misspelt}},
+		"can write any kid":      {"scope": {"kid"}, "id": {"alice"}},
+		"is a whole JWT":         {"scope": {"jti"}, "id": {p.raw}},
+		"token has no sub":       {"scope": {"sub"}, "token": {apitest.AccessToken(t, "sub", nil)}},
+	} {
+		form.Set("reason", "spam")
+		wantOnPage(t, p.post("revoke", form), unchanged, says, `value="`+form.Get("scope")+`" checked`, `value="spam"`,
+			"!"+p.raw)
+	}
+	if total := p.node.Status().Total; total != 0 {
+		t.Errorf("the node holds %d records", total)
+	}
+	lift := url.Values{"scope": {"reinstate"}, "id": {"alice"}, "iss": {misspelt}}
+	wantOnPage(t, p.RevokeByForm(p.cookie, lift).Body.String(), "No suspension found")
+
+	// This record is stored, although it matches no token.
+	misprint := url.Values{"scope": {"suspend"}, "id": {"4\n2"}, "until": {"3d"}}
+	wantOnPage(t, p.post("revoke", misprint), `"4\n2"`, "Warning:")
+	wantOnPage(t, p.RevokeByForm(p.cookie, misprint).Body.String(),
+		"The request has failed: id is stored, but matches no token", "!"+unchanged, "!try again", `value="3d"`)
+
+	// A newline around a pasted name is no part of it.
+	pasted := url.Values{"scope": {"suspend"}, "id": {"42\n"}}
+	wantOnPage(t, p.RevokeByForm(p.cookie, pasted).Body.String(), `The user "42" of`, "is suspended until")
+}

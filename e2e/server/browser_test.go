@@ -170,7 +170,8 @@ func (b *browser) submit(button string) {
 	}
 	ctx, cancel := context.WithTimeout(b.ctx, fixtures.Patience)
 	defer cancel()
-	if _, err := chromedp.RunResponse(ctx, withElement[chromedp.Void](button, `(window.isLeft = true, e.click())`)); err != nil {
+	press := withElement[chromedp.Void](button, `(window.isLeft = true, e.click())`) // See leaveBy.
+	if _, err := chromedp.RunResponse(ctx, press); err != nil {
 		b.t.Fatalf("press %s: %v", button, err)
 	}
 	ask(b, chromedp.WaitReady(chromedp.CSS("footer")))
@@ -194,7 +195,8 @@ func (b *browser) await(what string, expression chromedp.Action[bool]) {
 	}
 }
 
-// leaveBy runs a script that leads to a newly loaded page, and waits for that page.
+// leaveBy runs a script that leads to a newly loaded page, and waits for that page. It marks the page that it leaves,
+// because Back may restore that page for a moment.
 func (b *browser) leaveBy(script string) {
 	b.t.Helper()
 	ask(b, chromedp.Evaluate[bool](`window.isLeft = true; setTimeout(() => {`+script+`}); true`))

@@ -121,6 +121,10 @@ func TestRevocationFormInABrowser(t *testing.T) {
 		}
 		b.doubleClick("main form button")
 		b.reload()
+		const secondHalf = `e.dispatchEvent(new MouseEvent("click", {detail: 2, bubbles: true, cancelable: true}))`
+		if ask(b, withElement[bool]("button.danger", secondHalf)) {
+			t.Fatal("a double click on the previous page can confirm the summary")
+		}
 		b.submit("button.danger")
 		b.shows(receipt+" h2", "Suspended")
 

@@ -18,20 +18,26 @@ func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
 		return dashboard.Plan{}, errLongReason
 	}
 	rev, before, err := e.namedBy(e.Issuer, f)
+	if err == nil {
+		err = rev.Validate()
+	}
+	if err == nil && f.Action != dashboard.Reinstate { // Every stored suspension can be lifted.
+		err = e.Logout.CheckTarget(rev)
+	}
 	if err != nil {
 		return dashboard.Plan{}, err
 	}
+
+	p := dashboard.Plan{
+		Action: f.Action, ByName: f.Token == "", Ack: f.Ack, Reason: f.Reason, Warnings: e.warningsOf(f.Action, rev.Key),
+	}
 	if f.Action != "" {
-		return dashboard.Plan{
-			Action: f.Action, Revocation: rescind.Revocation{Key: rev.Key}, Until: f.Until, Ack: f.Ack,
-			Reason: f.Reason, Warnings: e.warningsOf(f.Action, rev.Key),
-		}, rev.Validate()
+		p.Revocation.Key, p.Until = rev.Key, f.Until
+		return p, nil
 	}
 	_, until, err := rev.Times(time.Now(), e.maxLifetime())
-	return dashboard.Plan{
-		Revocation: rev, Before: before, Until: until.Time(), Ack: f.Ack, Reason: f.Reason,
-		Warnings: e.warningsOf(f.Action, rev.Key),
-	}, err
+	p.Revocation, p.Before, p.Until = rev, before, until.Time()
+	return p, err
 }
 
 // warningsOf returns what an operator should know before confirming action for key.
@@ -56,6 +62,7 @@ func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Pla
 	r = access.AsAdmin(r, operator)
 	request := logout.Request{
 		Revocation: p.Revocation, Before: p.Before, Protocol: logout.Administrator, Ack: p.Ack, Reason: p.Reason,
+		ByName: p.ByName,
 	}
 	switch p.Action {
 	case dashboard.Suspend:
@@ -92,10 +99,10 @@ func (e *Endpoints) namedBy(only string, f dashboard.Form) (
 
 // revocationBy returns the revocation of one claim of a token.
 func revocationBy(v *token.Verified, scope rescind.Scope) (rescind.Revocation, error) {
-	switch scope {
-	case rescind.ScopeJTI:
+	switch {
+	case scope == rescind.ScopeJTI:
 		return revocationOfToken(v)
-	case rescind.ScopeSub:
+	case scope == rescind.ScopeSub && v.Token.Subject != "":
 		return v.Subject(), nil
 	}
 	rev := rescind.Revocation{Key: rescind.Key{Scope: scope, Issuer: v.Token.Issuer, ID: v.Token.Value(scope)}}

@@ -1,5 +1,5 @@
-// Keeps forms intact across reloads and Back. The pages work without this script, but a browser then offers to send a
-// form again, and loses text that was not submitted.
+// Keeps forms intact across double clicks, reloads and Back. The pages work without this script, but a browser then
+// offers to send a form again, and loses text that was not submitted.
 "use strict";
 
 {
@@ -9,6 +9,11 @@
 
   // Back may restore a page from the browser's memory, such as a summary that has been confirmed since.
   addEventListener("pageshow", (event) => event.persisted && location.reload());
+
+  // If the next page comes quickly, the second half of a double click lands on whichever button is there.
+  addEventListener("click", (event) => {
+    if (event.detail > 1 && event.target.closest("button")) event.preventDefault();
+  });
 
   // The playground has many forms, and each of them loads the page again.
   for (const input of document.querySelectorAll("input[data-keep]")) {

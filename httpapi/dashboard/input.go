@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/duration"
+	"rescind/internal/misprint"
 	"rescind/internal/userfile"
 )
 
@@ -60,6 +61,9 @@ func readForm(r *http.Request) (input, Form, error) {
 	}
 
 	f := Form{Token: raw, Issuer: in.Issuer, ID: in.ID, Reason: in.Reason}
+	if misprint.IsJWT(in.ID) { // No page repeats a token, even from the wrong field.
+		in.ID, in.HadToken = "", true
+	}
 	err := f.choose(in.Choice, in.Until)
 	if err != nil {
 		return in, f, err

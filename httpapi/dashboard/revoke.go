@@ -85,7 +85,7 @@ func (d *Dashboard) review(w http.ResponseWriter, r *http.Request, o Operator) {
 func (d *Dashboard) showSummary(w http.ResponseWriter, o Operator, sub *submission) {
 	view := summaryView{
 		head: d.head("Revoke", o.Name), Plan: sub.plan, Ticket: sub.ticket, Cancel: formAddress(sub.form),
-		summary: summaryOf(sub.plan, !sub.input.HadToken, d.standingOf(sub.plan)),
+		summary: summaryOf(sub.plan, d.standingOf(sub.plan)),
 	}
 	view.Address = summaryAddress(sub.ticket)
 	write(w, http.StatusOK, "confirm.html", view)
@@ -130,7 +130,7 @@ func (d *Dashboard) carryOut(r *http.Request, o Operator, sub *submission) *outc
 	if err != nil {
 		return &outcome{failure: failureOf(err)}
 	}
-	return &outcome{receipt: receiptOf(sub.plan, !sub.input.HadToken, done, d.standingOf(sub.plan), time.Now())}
+	return &outcome{receipt: receiptOf(sub.plan, done, d.standingOf(sub.plan), time.Now())}
 }
 
 // standingOf returns whether the user of p is suspended. That is unknown if p is not about a user, or if the node

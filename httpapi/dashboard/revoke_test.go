@@ -31,7 +31,7 @@ func newDesk(t *testing.T) *desk {
 	k.session = k.d.sessions.open(operator("o"), time.Now())
 	k.d.cfg.Plan = func(f Form) (Plan, error) {
 		key := rescind.Key{Scope: f.Scope, Issuer: "shop", ID: f.ID}
-		return Plan{Revocation: rescind.Revocation{Key: key}, Action: f.Action, Until: f.Until}, nil
+		return Plan{Revocation: rescind.Revocation{Key: key}, Action: f.Action, Until: f.Until, ByName: true}, nil
 	}
 	k.d.cfg.Revoke = func(*http.Request, string, Plan) (Revoked, error) {
 		k.revoked++
@@ -228,7 +228,7 @@ func TestWordingOfRareStates(t *testing.T) {
 		return Plan{Action: action, Revocation: rescind.Revocation{Key: key}}
 	}
 	words := func(p Plan, done rescind.Receipt, user standing) string {
-		r := receiptOf(p, true, Revoked{Receipt: done}, user, end)
+		r := receiptOf(p, Revoked{Receipt: done}, user, end)
 		return r.Heading + ": " + r.Result
 	}
 
@@ -239,7 +239,7 @@ func TestWordingOfRareStates(t *testing.T) {
 	lift := planOf(Reinstate, rescind.ScopeSub)
 	expectPage(t, words(lift, rescind.Receipt{}, standing{isKnown: true, suspendedUntil: end}),
 		"Still suspended: ", "until 2030-01-02 03:04:05 UTC")
-	expectPage(t, summaryOf(lift, true, standing{}).Effect, "cannot tell whether this user is suspended")
+	expectPage(t, summaryOf(lift, standing{}).Effect, "cannot tell whether this user is suspended")
 	expectPage(t, words(planOf("", rescind.ScopeIss), rescind.Receipt{ExpiresAt: end}, standing{}),
 		"until 2030-01-02 03:04:05 UTC, including new ones", "!later logins")
 }

@@ -38,8 +38,9 @@ var identifierNames = map[rescind.Scope]string{
 func isDerived(key rescind.Key) bool { return strings.HasPrefix(key.ID, rescind.DerivedIDPrefix) }
 
 // caveatOf returns what nobody has verified about an identifier that was typed, and not taken from a token.
-func caveatOf(key rescind.Key, isTyped bool) string {
-	if !isTyped || key.Scope == rescind.ScopeIss {
+func caveatOf(p Plan) string {
+	key := p.Revocation.Key
+	if !p.ByName || key.Scope == rescind.ScopeIss {
 		return ""
 	}
 	caveat := "Rescind cannot tell whether any token has this " + identifierNames[key.Scope] + "."
@@ -55,9 +56,9 @@ type summary struct {
 	IDName, ID                   string // empty if the plan has no identifier to show
 }
 
-func summaryOf(p Plan, isTyped bool, user standing) summary {
+func summaryOf(p Plan, user standing) summary {
 	key := p.Revocation.Key
-	s := summary{Verb: "Revoke", Caveat: caveatOf(key, isTyped)}
+	s := summary{Verb: "Revoke", Caveat: caveatOf(p)}
 	if key.Scope != rescind.ScopeIss && !isDerived(key) {
 		s.IDName, s.ID = identifierNames[key.Scope], quote(key.ID)
 	}
@@ -133,9 +134,9 @@ type receipt struct {
 }
 
 // receiptOf describes done. user is the standing afterwards.
-func receiptOf(p Plan, isTyped bool, done Revoked, user standing, now time.Time) *receipt {
+func receiptOf(p Plan, done Revoked, user standing, now time.Time) *receipt {
 	key := p.Revocation.Key
-	r := &receipt{Revoked: done, At: now, Caveat: caveatOf(key, isTyped)}
+	r := &receipt{Revoked: done, At: now, Caveat: caveatOf(p)}
 	if p.Action != "" {
 		r.Heading, r.Result = resultOfAction(p, done, user)
 		r.Warnings = slices.DeleteFunc(slices.Clone(done.Warnings), func(warning string) bool {
