@@ -33,11 +33,6 @@ RESCIND_CLIENT_KEY_FILE.
 
 // TestReferenceOfCommands generates the page of commands, from which a release also makes its man pages.
 func TestReferenceOfCommands(t *testing.T) {
-	for _, variable := range os.Environ() {
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "RESCIND_") {
-			t.Setenv(name, "") // it would change a default
-		}
-	}
 	var page strings.Builder
 	root := commands()
 	root.InitDefaultVersionFlag()

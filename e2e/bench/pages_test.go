@@ -118,8 +118,8 @@ func TestCommandsFillTheirPages(t *testing.T) {
 }
 
 func TestReplicasWithADatabase(t *testing.T) {
-	if _, err := exec.LookPath("initdb"); err != nil {
-		t.Skip("PostgreSQL's initdb is not installed")
+	if _, err := exec.LookPath("postgres"); err != nil {
+		t.Skip("PostgreSQL's server is not installed")
 	}
 	t.Parallel()
 	const replicas = "replicas --systems database --replicas 3 --rounds 1 --duration 100ms --idle 100ms --next 2 " +
@@ -149,8 +149,8 @@ func TestReplicasWithADatabase(t *testing.T) {
 }
 
 func TestImports(t *testing.T) {
-	if _, err := exec.LookPath("initdb"); err != nil {
-		t.Skip("PostgreSQL's initdb is not installed")
+	if _, err := exec.LookPath("postgres"); err != nil {
+		t.Skip("PostgreSQL's server is not installed")
 	}
 	t.Parallel()
 	r := measure(t, strings.Fields("imports --records 20 --tokens 10 --logouts 3 --rounds 1 --slice 1ms")...)

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/cleanenv"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )
@@ -51,7 +52,7 @@ func (o operator) start(t *testing.T, line string) *command {
 	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	t.Cleanup(cancel)
 	c := &command{Cmd: exec.CommandContext(ctx, os.Args[0], append(strings.Fields(line), o.flags...)...)}
-	c.Env = append([]string{commandVariable + "=1"}, o.variables...)
+	c.Env = append([]string{commandVariable + "=1", cleanenv.Keep}, o.variables...)
 	c.Stdout = &c.stdout
 	c.Stderr = &c.stderr
 	return must(c, c.Start())(t)

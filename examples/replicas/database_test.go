@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/internal/testing/cleanenv"
 	"rescind/internal/testing/proc"
 	"rescind/internal/testing/sqltest"
 )
@@ -37,7 +38,7 @@ func (d *deployment) start() {
 	d.addrs, d.replicas = nil, nil
 	for i := range 3 {
 		addr, cmd := freeAddr(d.T), exec.Command(d.program)
-		cmd.Env = append(d.variables(addr),
+		cmd.Env = append(d.variables(addr), cleanenv.Keep,
 			"JWT_SECRET="+testSecret, "RESCIND_CLUSTER_KEY="+strings.Repeat("5a", 32), "DATABASE_URL="+d.url)
 		replica, err := proc.Start(fmt.Sprint("replica ", i), cmd)
 		if err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"rescind/internal/testing/cleanenv"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
 	"rescind/internal/testing/sqltest"
@@ -54,7 +55,7 @@ func startReplicas(t *testing.T) (addrs []string) {
 		addrs = append(addrs, free())
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = []string{
-			asReplica + "=1", "LISTEN_ADDR=" + addrs[i], "JWT_SECRET=" + testSecret,
+			asReplica + "=1", cleanenv.Keep, "LISTEN_ADDR=" + addrs[i], "JWT_SECRET=" + testSecret,
 			"RESCIND_CLUSTER_KEY=" + strings.Repeat("5a", 32), "RESCIND_GOSSIP_JOIN=" + seed, "RESCIND_GOSSIP_BIND=" + gossip,
 			"RESCIND_STORE_EMPTY_UNTIL=" + time.Now().Add(time.Hour).Format(time.RFC3339), // The clients' tokens are older.
 		}

@@ -206,7 +206,7 @@ func TestRedis(t *testing.T) {
 
 func TestPostgres(t *testing.T) {
 	t.Parallel()
-	installed(t, "initdb")
+	installed(t, "postgres")
 	err := fixture.With("", func(f *fixture.Fixture) error { // the user of PostgreSQL can't record t.TempDir
 		s, err := newPostgres(t.Context(), f)
 		if err != nil {

@@ -31,7 +31,7 @@ const (
 
 // newPostgres starts a PostgreSQL, with any further arguments of the server.
 func newPostgres(ctx context.Context, f *fixture.Fixture, args ...string) (*fixture.Service, error) {
-	initdb, err := findPostgres(ctx)
+	server, err := findPostgres(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func newPostgres(ctx context.Context, f *fixture.Fixture, args ...string) (*fixt
 		return nil, err
 	}
 	command := func(program string, args ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(filepath.Dir(initdb), program), append(args, "-D", "data")...)
+		cmd := exec.Command(filepath.Join(filepath.Dir(server), program), append(args, "-D", "data")...)
 		cmd.Dir, cmd.Env = dir, []string{"LC_ALL=C", "PATH=" + os.Getenv("PATH")}
 		if uid >= 0 {
 			proc.RunAs(cmd, uint32(uid), uint32(gid))
@@ -117,9 +117,9 @@ func notePostgresVersion(ctx context.Context, r *report.Result, pool *pgxpool.Po
 	return err
 }
 
-// findPostgres returns the path of initdb. The error is a *proc.Missing.
+// findPostgres returns the path of the server, because only the initdb beside it works. The error is a *proc.Missing.
 func findPostgres(ctx context.Context) (string, error) {
-	return proc.Find(ctx, "initdb", "postgresql", "/usr/lib/postgresql/*/bin")
+	return proc.Find(ctx, "postgres", "postgresql", "/usr/lib/postgresql/*/bin")
 }
 
 func postgresURL(addr string) string {

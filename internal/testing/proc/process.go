@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	_ "rescind/internal/testing/cleanenv" // No variable of the shell changes a test.
 )
 
 // Process is a program that runs, or ran. Safe for concurrent use.
@@ -22,13 +24,15 @@ type Process struct {
 	done chan struct{} // closed when it has ended
 }
 
-// Start starts cmd. Unless cmd has a Stdout, the last 4 KB of what it prints are kept for errors.
+// Start starts cmd. Unless cmd has a Stdout, the last 4 KB of what it prints are kept for errors. On Linux, the
+// program ends with this process at the latest.
 func Start(name string, cmd *exec.Cmd) (*Process, error) {
 	p := &Process{name: name, cmd: cmd, out: new(tail), done: make(chan struct{})}
 	if cmd.Stdout == nil {
 		cmd.Stdout = p.out
 		cmd.Stderr = p.out
 	}
+	endWithParent(cmd)
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}

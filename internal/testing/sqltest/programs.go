@@ -30,10 +30,27 @@ func find(program string) string {
 		if postgresDir != "" {
 			return filepath.Join(postgresDir, program)
 		}
+		return findOfPostgres(program, debianDirs)
 	}
+	return look(program, debianDirs)
+}
 
-	// Debian keeps the servers outside an ordinary user's PATH.
-	for _, dir := range []string{"/usr/lib/postgresql/*/bin", "/usr/sbin"} {
+// debianDirs match the directories in which Debian keeps servers, outside an ordinary user's PATH.
+var debianDirs = []string{"/usr/lib/postgresql/*/bin", "/usr/sbin"}
+
+// findOfPostgres prefers the program beside the server, and returns "" without a server. A package of clients may have
+// an initdb that cannot work, or programs of another version.
+func findOfPostgres(program string, dirs []string) string {
+	server := look("postgres", dirs)
+	if server == "" {
+		return ""
+	}
+	return look(program, append([]string{filepath.Dir(server)}, dirs...))
+}
+
+// look returns the path of a program in the first directory that has it, or on the PATH, or "".
+func look(program string, dirs []string) string {
+	for _, dir := range dirs {
 		if found, _ := filepath.Glob(filepath.Join(dir, program)); len(found) > 0 {
 			return found[len(found)-1]
 		}
@@ -55,7 +72,8 @@ func (s *Server) account() *user.User {
 	return &user.User{Uid: nobody, Gid: nobody}
 }
 
-// asServer returns the command line that runs a program as the server's user. The program ends with this process.
+// asServer returns the command line that runs a program as the server's user. A change of user cancels
+// the signal by which [proc.Start] ends a program with this process, so setpriv asks for it again.
 func (s *Server) asServer(program string, args ...string) []string {
 	line := append([]string{find(program)}, args...)
 	if os.Geteuid() != 0 {

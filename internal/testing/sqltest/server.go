@@ -76,7 +76,7 @@ func start(kind Kind, backend *Server) (_ *Server, err error) {
 
 	s := &Server{Kind: kind, backend: backend}
 	for _, program := range map[Kind][]string{
-		Postgres: {"initdb", "psql"}, MariaDB: {"mariadbd", "mariadb"}, PgBouncer: {"pgbouncer"},
+		Postgres: {"postgres", "initdb", "psql"}, MariaDB: {"mariadbd", "mariadb"}, PgBouncer: {"pgbouncer"},
 	}[kind] {
 		if find(program) == "" {
 			return nil, &proc.Missing{What: program + " is not installed (Debian: apt-get install postgresql " +
