@@ -15,7 +15,6 @@ func (v *Verifier) inherit(complete func(TrustedIssuer) TrustedIssuer) {
 	}
 
 	v.complete = complete
-	v.naming.inherits.Store(true)
 	old := v.trust.Load()
 	next := v.withInheritedLocked(old, old)
 	v.trust.Store(next)

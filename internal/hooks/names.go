@@ -32,28 +32,3 @@ type Neighbour struct {
 	// under the request's name.
 	IsRival bool
 }
-
-// NameRules make a verifier refuse the settings that would revive a stored revocation.
-type NameRules struct {
-	// Recall returns what the application's database says about the verifier's only issuer. It may read that database.
-	// It is nil except at a guard that owns a member.
-	Recall func() Past
-
-	// RowsIdentify means that the database relates the issuer's name to its secret, so the list need not.
-	RowsIdentify bool
-
-	// KeyName stands for the issuer's keys, if only the application has them.
-	KeyName string
-
-	// OnlyReads keeps the comparison from storing anything.
-	OnlyReads bool
-}
-
-// Past is what a guard knows of its issuer's earlier names.
-type Past struct {
-	Former []string // These names were the application's.
-	Likely []string // These were too, unless the list has records under the present name.
-
-	IsEstablished bool // The application has checked tokens under its present name.
-	IsHelper      bool // The guard has no name, and assists an application that has one.
-}

@@ -17,7 +17,6 @@ import (
 
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
-	"rescind/internal/hooks"
 	"rescind/internal/replica"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
@@ -127,7 +126,6 @@ func assemble(
 	if err := s.startTokenParts(cfg, &api); err != nil {
 		return nil, err
 	}
-	hooks.Of(s.verifier).RequireNames(hooks.NameRules{})
 	s.recordSettings(ctx, cfg)
 	s.consultRecordedSettings()
 	api.Rooms = s.limits.stats
