@@ -92,6 +92,7 @@ type Manager struct {
 	// rowlessLogouts counts the records for refresh tokens without a row, which anybody can invent.
 	rowlessLogouts logout.Quota
 
+	crowds       crowds
 	failedLogins *failedLogins
 	failures     telemetry.LogLimiter
 }

@@ -91,7 +91,7 @@ func (c *Config) StoresOnDisk() bool {
 func (c *Config) Warnings() []string {
 	again := *c
 	again.read = readAgain
-	return slices.Concat(again.warnings(), c.emptyWarnings, c.followerWritesWarnings())
+	return slices.Concat(again.warnings(), c.emptyWarnings)
 }
 
 func (r *reading) emptyWarnings() (warnings []string) {
