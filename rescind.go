@@ -95,8 +95,8 @@ const (
 	Stale                  // no revocation was found, but the node may lag more than its policy allows
 
 	// Predated means that the token was issued before the start time of the revocation list, so the token may have had
-	// a logout that no node remembers. The user must log in again. Only the list of a cluster without storage has a
-	// start time; see cluster.Memory.
+	// a logout that no node remembers. The user must log in again. Every new list has a start time, unless
+	// cluster.Config.EmptyUntil removes it.
 	Predated
 )
 

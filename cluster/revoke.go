@@ -54,7 +54,7 @@ func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 // In the mode rescind.Strict, t may also name the value of a [rescind.Counter].
 //
 // The errors are rescind.ErrConsumed, ErrRevoked, ErrUndecided, ErrStrictOff, ErrStale (see Config.MaxStaleness),
-// ErrPredated (with Config.Memory), *rescind.InvalidError, and those of Revoke. The outcome is unknown if the error is
+// ErrPredated, *rescind.InvalidError, and those of Revoke. The outcome is unknown if the error is
 // ErrUndecided, if ctx ends, or if the disk fails. The token may then be permanently consumed although no call
 // succeeded. The exception is an error that also matches rescind.ErrNotConsumed: the token is then still unused.
 func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {

@@ -62,6 +62,8 @@ promises:
     tests: [TestSimReplicas, TestReplicasKeepLogoutsUntilATotalRestart, TestLogoutsOutliveTheMemoryOfTheirReplica]
   - promise: A replica in memory starts a list, or confirms a logout alone, only if every transport proves it right
     tests: [TestNATSOutageProvesNothing, TestSilentSeedProvesNothing, TestLastReplicaDropsKilledPeers]
+  - promise: A lost, emptied or replaced store revives no token, and an upgrade logs nobody out
+    tests: [TestLostStoreRevivesNoLogout, TestOlderBackupRevivesNoLaterLogout, TestUpgradeGivesAnEmptyListNoStartTime]
   - promise: Two lists that meet take the earlier start time
     tests: [TestTwoListsMeet]
   - promise: Adding a store, rolling that back and restoring a backup of a list in memory revive no token

@@ -78,6 +78,7 @@ func main() {
 	}
 	slow.Wait()
 	memoryFiles(dir)
+	creationFiles(dir)
 	backup := recordMember("disk", filepath.Join(dir, "buckets"), cluster.Config{DataDir: filepath.Join(dir, "data")})
 	check(os.WriteFile(filepath.Join(dir, "backup"), backup, 0o600))
 	recordMember("shared-log", filepath.Join(dir, "shared-log"), cluster.Config{
@@ -135,8 +136,12 @@ func recordList(node *cluster.Node, store string) {
 	useGuard(node, store)
 }
 
-// openMember opens a member. Its name and key are those of the recording, unless cfg has others.
+// openMember opens a member. Its name and key are those of the recording, unless cfg has others. A new list in a store
+// gets no start time, so that tests can tell it from one that an upgrade has replaced.
 func openMember(cfg cluster.Config) *cluster.Node {
+	if cfg.Memory == nil && cfg.EmptyUntil.IsZero() {
+		cfg.EmptyUntil = time.Now().Add(time.Hour)
+	}
 	cfg.Name = cmp.Or(cfg.Name, "n0")
 	if cfg.Key == nil {
 		cfg.Key = clusterKey

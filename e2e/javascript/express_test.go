@@ -4,6 +4,8 @@ import (
 	"crypto/rand"
 	"net/http"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 func TestExpressJWT(t *testing.T) {
@@ -11,7 +13,10 @@ func TestExpressJWT(t *testing.T) {
 	p := newProject(t)
 	secret := rand.Text() + rand.Text()
 	p.write("keys/jwt.secret", secret)
-	node := p.serve(p.recipe(page, "simplejwt, hs256", "simplejwt", "jsonwebtoken"))
+	settings := p.recipe(page, "simplejwt, hs256",
+		"simplejwt", "jsonwebtoken",
+		"2030-01-15T18:00:00Z", fixtures.EmptyUntilText())
+	node := p.serve(settings)
 
 	app := newOrigin(t)
 	p.write("recipe.js", p.recipe(page, "expressjwt(", "http://127.0.0.1:8080", p.rescind))

@@ -130,6 +130,7 @@ func TestDrillUpgrade(t *testing.T) {
 	}
 	old := *drillFrom
 	next := launch.Rescind(t)
+	upgradeEmptyLists(t, old, next)
 	for name, settings := range map[string][]string{"named": namedMembers, "open": {"--checks.on-stale", "serve"}} {
 		t.Run(name, func(t *testing.T) {
 			d := newDrill(t, old, slices.Concat(settings, strictOneTime)...)
@@ -209,14 +210,15 @@ func TestDrillRestore(t *testing.T) {
 
 	for _, hasNewKey := range []bool{false, true} {
 		d.loseDisks()
+		site.Release(append(d.Good(), d.load.valid)...)
 		if hasNewKey {
 			d.keys("cluster", "add")
 			d.keys("cluster", "use")
 			d.keys("cluster", "retire")
 		}
 		d.Run(d.nodes...)
-		for _, n := range d.nodes { // All logouts are lost.
-			d.awaitReply(n, "GET /v1/check", held[0].token.Raw, http.StatusOK, "")
+		for _, n := range d.nodes { // All logouts are lost, and none is undone.
+			d.awaitReply(n, "GET /v1/check", held[0].token.Raw, http.StatusUnauthorized, "predated")
 		}
 
 		restore := at(d.nodes[1].Addr(), "restore", "backup.rescind")
@@ -227,6 +229,11 @@ func TestDrillRestore(t *testing.T) {
 		d.run(restore...)
 		d.Kill(d.nodes...) // The restore is durable once the command has ended.
 		d.Run(d.nodes...)
-		d.refuses(held)
+		for _, logout := range held {
+			for _, n := range d.nodes {
+				d.awaitReply(n, "GET /v1/check", logout.token.Raw, http.StatusUnauthorized, `"revoked"`)
+			}
+		}
+		d.AwaitStatus(d.NewToken(), http.StatusOK, d.nodes...)
 	}
 }

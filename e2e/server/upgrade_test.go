@@ -16,9 +16,11 @@ func upgradeEmptyLists(t *testing.T, old, next string) {
 	for name, store := range map[string]struct {
 		database sqltest.Kind
 		settings []string
+		isAlone  bool
 	}{
 		"named":      {settings: namedMembers},
 		"open":       {settings: []string{"--checks.on-stale", "serve"}},
+		"alone":      {isAlone: true},
 		"shared log": {settings: sharedLog},
 		"PostgreSQL": {database: sqltest.Postgres},
 		"MariaDB":    {database: sqltest.MariaDB},
@@ -26,7 +28,11 @@ func upgradeEmptyLists(t *testing.T, old, next string) {
 		run := func(steps string, test func(*cluster, func(string, ...*site.Node))) {
 			t.Run("empty list/"+name+"/"+steps, func(t *testing.T) {
 				t.Parallel()
-				c := newCluster(t, drillMembers, site.Config{Database: store.database, Gossip: true})
+				count, config := drillMembers, site.Config{Database: store.database, Gossip: !store.isAlone}
+				if store.isAlone {
+					count = 1
+				}
+				c := newCluster(t, count, config)
 				if slices.Equal(store.settings, sharedLog) {
 					c.Env = append(c.Env, c.AddNATS(jetStream(t)).Variable())
 				}
@@ -56,6 +62,9 @@ func upgradeEmptyLists(t *testing.T, old, next string) {
 				stopAll(c.nodes)
 			}
 		})
+		if store.isAlone {
+			continue
+		}
 		run("onto new machines", func(c *cluster, start func(string, ...*site.Node)) {
 			start(old, c.nodes...)
 			for _, n := range c.nodes {

@@ -36,7 +36,8 @@ type listCreator struct {
 	isPending bool   // This node has neither found nor written the record.
 	createdAs uint64 // This is the sequence number under which this node has created a list, or 0.
 
-	heldSince     time.Duration  // Since this time, only listCreator keeps the node unready. It is 0 before that.
+	isLastToWait  bool           // Only listCreator still keeps the node unready.
+	waitsUntil    time.Duration  // The wait for the start time ends by then, even if the wall clock stands still.
 	startInMemory rescind.Millis // This was the start time of the list in memory at the latest call of correct.
 }
 
@@ -67,7 +68,7 @@ func (c *listCreator) create(core *gossip.Core) {
 		c.write(c.replica.CreationRecord(creation))
 	case !c.stored.isNew:
 		c.write(c.replica.CreationRecord(older))
-	case !core.Synced() && c.heldSince == 0: // A peer may yet supply a list.
+	case !core.Synced() && !c.isLastToWait: // A peer may yet supply a list.
 		return
 	case c.joinsOlderList(core.Members(steady())):
 		c.write(c.replica.CreationRecord(older))
@@ -129,19 +130,25 @@ func (c *listCreator) correct(startInMemory rescind.Millis) {
 }
 
 // holdsBack reports whether a starting node with a store must stay unready, although its backend is ready. A token
-// that is issued once the node is ready has to pass. A start time that is over a second ahead comes from another
-// clock, and is not awaited.
+// that is issued once the node is ready has to pass, also if a node with a faster clock has created the list. A start
+// time that is further ahead than clocks may differ is not awaited.
 func (c *listCreator) holdsBack(core *gossip.Core, now time.Duration) bool {
 	if c.cfg.Memory != nil {
 		return false
 	}
-	if c.heldSince == 0 {
-		c.heldSince = now
+	c.isLastToWait = true
+	if isUnstored := c.isPending && c.stored.isNew || core.Durable() < c.createdAs; isUnstored {
+		return true
 	}
 
-	isUnstored := c.isPending && c.stored.isNew || core.Durable() < c.createdAs
 	untilStart := c.replica.Start().Time().Sub(c.cfg.Now())
-	return isUnstored || untilStart > 0 && now-c.heldSince < 2*time.Second
+	if untilStart <= 0 || untilStart > rescind.MaxClockSkew+time.Second {
+		return false
+	}
+	if c.waitsUntil == 0 {
+		c.waitsUntil = now + untilStart + time.Second
+	}
+	return now < c.waitsUntil
 }
 
 // endOlderTokens refuses for good every token that has been issued so far, because the list has lost revocations. It

@@ -191,6 +191,14 @@ func TestInterruptedFirstStartStillRefusesOlderTokens(t *testing.T) {
 	})
 }
 
+func TestFirstLoginPassesIfTheCreatorsClockIsAhead(t *testing.T) {
+	eachLosableStore(t, func(t *testing.T, s losableStore) {
+		s.open(func(c *Config) { c.Now = func() time.Time { return time.Now().Add(20 * time.Second) } }).Close()
+		n := s.open()
+		wantVerdict(t, n, minted("the first login"), rescind.Valid)
+	})
+}
+
 func TestUpgradeGivesAnEmptyListNoStartTime(t *testing.T) {
 	eachLosableStore(t, func(t *testing.T, s losableStore) {
 		older := minted("older")
@@ -291,6 +299,26 @@ func TestLateEmptyUntilReachesRunningNodes(t *testing.T) {
 		test(t, func(name string, seeds ...string) Config {
 			return Config{Name: name, Memory: &Memory{}, Gossip: joining(seeds...)}
 		})
+	})
+}
+
+func TestReplicasThatStartTogetherOnLostTablesAgree(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := losableDatabase(t)
+		older := minted("older")
+		var nodes []*Node
+		for range 8 { // Some find the log empty, and the last ones find a creation record.
+			nodes = append(nodes, startNode(t, s.config()))
+			time.Sleep(450 * time.Millisecond)
+		}
+
+		awaitReady(t, nodes[0])
+		first := minted("the first login")
+		for _, n := range nodes {
+			awaitReady(t, n)
+			wantVerdict(t, n, older, rescind.Predated)
+			wantVerdict(t, n, first, rescind.Valid)
+		}
 	})
 }
 

@@ -62,6 +62,32 @@ func TestGoldenFolderAndBackup(t *testing.T) {
 	})
 }
 
+// The start time in a data directory and in a backup stays in effect, and is not replaced by a later one.
+func TestGoldenStartTime(t *testing.T) {
+	t.Parallel()
+	fixtures.GoldenStored(t, func(t *testing.T, dir string) {
+		synctest.Test(t, func(t *testing.T) {
+			r := goldenRig(t, dir, 1, goldenDay)
+			file, _ := backedUp(t, r.nodes[0])
+			r.stop(0)
+			must(0, os.WriteFile(filepath.Join(dir, "backup"), file, 0o600))
+		})
+	}, func(t *testing.T, dir string) {
+		synctest.Test(t, func(t *testing.T) {
+			n := goldenRig(t, dir, 1, goldenDay.Add(10*time.Minute)).nodes[0]
+			for issued, want := range map[time.Duration]rescind.Verdict{
+				-time.Second: rescind.Predated,
+				time.Minute:  rescind.Valid,
+			} {
+				wantVerdict(t, n, rescind.Token{Issuer: iss, IssuedAt: rescind.MillisOf(goldenDay.Add(issued))}, want)
+			}
+			if file, _ := backedUp(t, n); listOf(file) != listOf(must(os.ReadFile(dir+"/backup"))) {
+				t.Error("a new backup names another list than the stored one")
+			}
+		})
+	})
+}
+
 func writeGolden(t *testing.T, dir string) {
 	r := goldenRig(t, dir, 3, goldenDay, func(c *Config) { c.EmptyUntil = goldenDay.Add(time.Minute) })
 	mustConsume(t, r.nodes[0], goldenOneTime, rescind.Available)

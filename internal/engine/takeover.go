@@ -205,8 +205,8 @@ func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.Sto
 		return because(ReasonSynchronising, "waiting to take over the list of the replicas in memory: they have no list "+
 			"yet, or it is provisional, or an older list may still appear; see their logs")
 	case wait == gossip.WaitsForLostList:
-		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list, so it would accept "+
-			"logged-out tokens: start one replica in memory, and stop it only when this node is ready")
+		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list, so it may lack "+
+			"their logouts: start one replica in memory, and stop it only when this node is ready")
 	case wait == gossip.WaitsForSearch:
 		return t.explainSearch()
 	}

@@ -13,7 +13,6 @@ func TestFollowerTakesTheStartTimeOfANewList(t *testing.T) {
 	t.Parallel()
 	cfg := cluster.Config{
 		Key: secret, DataDir: t.TempDir(), Logger: quiet, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
-		EmptyUntil: fixtures.EmptyUntil(),
 	}
 	older := rescind.Token{Issuer: "app", ID: "older", IssuedAt: rescind.MillisOf(time.Now().Add(-time.Second))}
 	member := must(cluster.Start(cfg))

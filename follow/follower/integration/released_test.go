@@ -209,10 +209,32 @@ func TestReleasedBackupOfMemory(t *testing.T) {
 			return
 		}
 		r.hasStart = r.HasGuard // The backups of earlier releases lack the start time.
-		for _, cfg := range []cluster.Config{r.firstDeployment(), {Memory: &cluster.Memory{EmptyUntil: r.Now().Add(time.Hour)}}} {
+		inMemory := r.firstDeployment()
+		inMemory.Memory = &cluster.Memory{}
+		for _, cfg := range []cluster.Config{r.firstDeployment(), inMemory} {
 			member := r.member(cfg)
 			r.restore(member, "memory-backup")
 			r.wantEverything(member)
+		}
+	})
+}
+
+func TestReleasedStartTime(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *recording) {
+		if !r.HasCreation {
+			return
+		}
+		var start time.Time
+		r.Decode(t, "creation/start.json", &start)
+		onDisk := cluster.Config{DataDir: r.Path("creation/data")}
+		for _, cfg := range []cluster.Config{onDisk, r.sharedLog("creation/shared-log")} {
+			for name, n := range r.withFollower(r.member(cfg)) {
+				older := n.Check(rescind.Token{IssuedAt: rescind.MillisOf(start) - 1})
+				newer := n.Check(rescind.Token{IssuedAt: rescind.MillisOf(r.At)})
+				if older != rescind.Predated || newer != rescind.Valid {
+					t.Errorf("%s: a token from before the list is %v, and a newer one is %v", name, older, newer)
+				}
+			}
 		}
 	})
 }

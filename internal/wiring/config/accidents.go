@@ -58,7 +58,7 @@ func storeTolerantly(s setting, v value) error {
 }
 
 // checkDataDir refuses to create a data directory whose name looks like an accident. The node would start without
-// its revocations, and accept revoked tokens.
+// its revocations, and log everybody out.
 func (r *reading) checkDataDir(c *Config) {
 	if accident := dataDirAccident(c.Data.Dir); accident != "" && c.StoresOnDisk() && !userfile.Exists(c.Data.Dir) {
 		r.refuse(dataDirKey, "the value has "+accident+", so the node would start on a new, "+

@@ -92,7 +92,7 @@ func (c *Config) autoProblem(s setting) string {
 		return "remove it, because auto.Open cannot honour it: " + insteadInAuto(key)
 	case s.is(autoAdmin) && c.Admin.Addr == "":
 		return "set " + envName("admin.addr") + " too, or remove it: it applies to the admin API"
-	case key == "store.empty-until": // It may be left over from the time in memory, and is then ignored.
+	case key == "store.empty-until": // It suits every store, and a follower ignores it.
 	case follows && key == dataDirKey:
 		return "remove it, or remove " + envName("cluster.follow") + ": a follower keeps revocations in memory only"
 	case follows && c.whyInapplicable(s) != "":

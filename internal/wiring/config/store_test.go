@@ -27,7 +27,7 @@ func TestMemoryStoreDefaults(t *testing.T) {
 func TestMemoryStoreRefuses(t *testing.T) {
 	inDays := func(n int) string { return time.Now().Add(time.Duration(n) * 24 * time.Hour).Format(time.RFC3339) }
 	mustLoad(t, []string{"--store.kind=memory", "--store.empty-until=" + inDays(6), "--nats.embedded"}, nil, "")
-	mustLoad(t, []string{"--store.kind=disk", "--store.empty-until=" + inDays(1)}, nil, "") // A leftover is ignored.
+	mustLoad(t, []string{"--store.kind=disk", "--store.empty-until=" + inDays(1)}, nil, "")
 	const publishes = "tokens: {issuers: [{issuer: a, jwks-file: f, publish-status: [l]}]}"
 	for _, c := range []struct{ flags, file, key, cure string }{
 		{"--cluster.members=a,b,c", "", "cluster.members", "remove it"},
