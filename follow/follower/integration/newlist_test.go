@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -29,6 +30,10 @@ func TestFollowerTakesTheStartTimeOfANewList(t *testing.T) {
 	}
 	if err := n.Consume(patient(t), link, rescind.Available); err != nil {
 		t.Errorf("the use of a new one-time token returns %v", err)
+	}
+	link.ID, link.IssuedAt = "older link", older.IssuedAt
+	if err := n.Consume(patient(t), link, rescind.Available); !errors.Is(err, rescind.ErrPredated) {
+		t.Errorf("the use of an older one-time token returns %v", err)
 	}
 
 	cfg.Followers.Listen, cfg.EmptyUntil = member.FollowAddr(), fixtures.EmptyUntil()

@@ -116,7 +116,9 @@ func TestReleasedUsesOfGuard(t *testing.T) {
 		if !r.HasGuard {
 			return
 		}
-		member := r.member(r.strict("buckets"))
+		cfg := r.strict("buckets")
+		cfg.EmptyUntil = r.Now().Add(time.Hour)
+		member := r.member(cfg)
 		r.wantStrictUses(member) // This waits until the buckets answer.
 		v, admit := r.Verifier(t, member), func(*token.Verified) error { return nil }
 		for i, claims := range r.GuardTokens(t, "disk").OwnUsed {
