@@ -65,6 +65,24 @@ func TestAPasswordRouteBehindEndWithTokenMintsAValidToken(t *testing.T) {
 	})
 }
 
+func TestACancelledContextLogsManyUsersOutWithoutAWait(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		began := time.Now()
+		for _, user := range []string{"ada", "bob", "eve"} {
+			raw := mint(claims{"sub": user})
+			wantErr(t, g.LogoutUser(ctx, user), nil)
+			wantErr(t, errOf(g.Check(t.Context(), raw)), token.ErrRevoked)
+		}
+
+		hasWarned := strings.Contains(log.String(), "again after that time")
+		if took := time.Since(began); took > 0 || hasWarned {
+			t.Errorf("the calls took %v, and logged: %s", took, log)
+		}
+	})
+}
+
 func TestCancellingLogoutUserEndsOnlyItsWait(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
 		raw, began := mint(claims{"sub": "ada"}), time.Now()

@@ -32,7 +32,7 @@ func checkURL(rawURL string) error {
 // secret and the events are for the configured address alone.
 func peerClient(c *http.Client) *http.Client {
 	if c == nil {
-		c = &http.Client{Transport: http.DefaultTransport.(*http.Transport).Clone()}
+		c = &http.Client{Transport: netpolicy.Transport()}
 	}
 	own := *c
 	own.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

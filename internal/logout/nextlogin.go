@@ -63,9 +63,12 @@ func lastMoment(ctx context.Context, req Request) (time.Time, bool) {
 }
 
 // awaitNextLogin waits until the time nextLogin, unless that takes longer than limit. The logout is in effect already,
-// so ctx cannot make it fail. isCutShort reports that the wait has ended early for a caller that may mint a token.
+// so ctx cannot make it fail. isCutShort reports that the wait has begun, and has ended early because of ctx.
 func awaitNextLogin(ctx context.Context, req Request, nextLogin time.Time, limit time.Duration) (isCutShort bool) {
 	if wait := time.Until(nextLogin); wait <= 0 || wait > limit {
+		return false
+	}
+	if wantsNoWait := ctx.Err() != nil && !isCallerWaiting(ctx); wantsNoWait {
 		return false
 	}
 
@@ -73,10 +76,7 @@ func awaitNextLogin(ctx context.Context, req Request, nextLogin time.Time, limit
 	if last, hasDeadline := lastMoment(ctx, req); hasDeadline && last.Before(nextLogin) {
 		until = last
 	}
-	if !retry.Pause(ctx, time.Until(until)) {
-		if !isCallerWaiting(ctx) {
-			return false
-		}
+	if !retry.Pause(ctx, time.Until(until)) && isCallerWaiting(ctx) {
 		time.Sleep(time.Until(until))
 	}
 	return time.Now().Before(nextLogin)

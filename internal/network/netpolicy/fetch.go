@@ -44,13 +44,23 @@ func RedactURL(rawURL string) string {
 	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
 }
 
+// Transport returns a copy of http.DefaultTransport with connections of its own. If the application has put another
+// type there, as tracing libraries do, Transport returns that as it is.
+func Transport() http.RoundTripper {
+	standard, isStandard := http.DefaultTransport.(*http.Transport)
+	if !isStandard {
+		return http.DefaultTransport
+	}
+	own := standard.Clone()
+	own.MaxConnsPerHost = 64 // Thousands of tenants may have their keys at one host.
+	return own
+}
+
 // Client returns a copy of c, or a new client, that has a time-out and follows no redirect to a URL that CheckURL
 // refuses.
 func Client(c *http.Client) *http.Client {
 	if c == nil {
-		transport := http.DefaultTransport.(*http.Transport).Clone()
-		transport.MaxConnsPerHost = 64 // Thousands of tenants may have their keys at one host.
-		c = &http.Client{Transport: transport}
+		c = &http.Client{Transport: Transport()}
 	}
 	fetching := *c
 	if fetching.Timeout == 0 {

@@ -35,6 +35,20 @@ func TestRedirectsStayOnHTTPS(t *testing.T) {
 	}
 }
 
+// Every verifier makes a client, even if it has only a secret.
+func TestApplicationMayReplaceTheDefaultTransport(t *testing.T) {
+	standard := http.DefaultTransport
+	defer func() { http.DefaultTransport = standard }()
+	http.DefaultTransport = roundTripper(func(*http.Request) (*http.Response, error) {
+		return &http.Response{StatusCode: 200, Body: io.NopCloser(strings.NewReader("{}"))}, nil
+	})
+
+	body, err := Download(t.Context(), Client(nil), "https://issuer.example/jwks", Document{MaxBytes: 100})
+	if err != nil || string(body) != "{}" {
+		t.Errorf("got %q, %v; want the answer of the application's transport", body, err)
+	}
+}
+
 func TestURLsThatMayBeFetched(t *testing.T) {
 	for url, ok := range map[string]bool{
 		"https://issuer.example/jwks": true, "http://localhost:8080/jwks": true, "http://127.0.0.1/jwks": true,

@@ -53,6 +53,7 @@ except that an empty ` + "`store.url`" + ` or ` + "`store.url-file`" + ` is an e
 ` + "`rescind config check`" + ` lists every mistake. There is a commented [example file](node.yaml).
 
 A duration has a unit: ms, s, m, h, or d for a day of 24 hours. Examples are 500ms, 30d and 1d12h.
+A choice among words, such as a log level, ignores letter case.
 
 *Reload* says what a running node does about a new value: it applies it, or a restart is required.
 
