@@ -43,6 +43,9 @@ func expectCopied[From, To any](t *testing.T, convert func(From) To) {
 }
 
 func nonZero(t reflect.Type) reflect.Value {
+	if t == reflect.TypeFor[time.Time]() {
+		return reflect.ValueOf(time.Now())
+	}
 	switch t.Kind() {
 	case reflect.Bool:
 		return reflect.ValueOf(true)

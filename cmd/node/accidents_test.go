@@ -57,7 +57,7 @@ func TestFilesAndTokensAsPeopleSaveThem(t *testing.T) {
 	defer serve("existing data directory")()
 
 	raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
-		"iss": "https://id.test", "jti": "a", "exp": time.Now().Add(time.Hour).Unix(),
+		"iss": "https://id.test", "jti": "a", "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix(),
 	}).SignedString([]byte(secret))
 	if err != nil {
 		t.Fatal(err)
@@ -71,8 +71,8 @@ func TestFilesAndTokensAsPeopleSaveThem(t *testing.T) {
 	expect(client.ExitRefused, "has quotes", raw, "revoke", "--addr", addr, "--token=-", "--admin-token-file=quoted")
 
 	revoke := []string{"revoke", "--addr", addr, "--admin-token-file=admin\r"}
-	expect(client.ExitOK, "carriage return", "", append(revoke, "--scope=jti", "--id=a\r")...)
-	expect(client.ExitOK, `issuer is "https://id.test"`, "",
+	expect(client.ExitRefused, "a line break", "", append(revoke, "--scope=jti", "--id=a\r")...)
+	expect(client.ExitRefused, `issuer is "https://id.test"`, "",
 		append(revoke, "--scope=sub", "--id=ada", "--iss=https://id.test/")...)
 	body, _ := json.Marshal(map[string]string{"token": pasted})
 	request := "POST /v1/revocations HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n" +

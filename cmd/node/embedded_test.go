@@ -48,7 +48,8 @@ func TestCommandsAtAnEmbeddedReplica(t *testing.T) {
 	defer g.Close()
 	mint := func(jti string, secret []byte) string {
 		raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
-			"sub": "ada", "jti": jti, "iat": time.Now().Add(-time.Hour).Unix(), "exp": time.Now().Add(time.Hour).Unix(),
+			"sub": "ada", "jti": jti, "sid": "of-" + jti,
+			"iat": time.Now().Add(-time.Hour).Unix(), "exp": time.Now().Add(time.Hour).Unix(),
 		}).SignedString(secret)
 		if err != nil {
 			t.Fatal(err)

@@ -111,11 +111,17 @@ func unsignedJWE(t *testing.T, file, key string) string {
 	return encrypter.Encrypt(fmt.Sprintf(`{"sub":"ada","exp":%d}`, time.Now().Add(time.Hour).Unix()))
 }
 
+// serveUnsignedJWE starts a node for the tokens of unsignedJWE, which are older than its list.
+func serveUnsignedJWE(t *testing.T, file string) *served {
+	return serveIn(t, "store: {empty-until: "+fixtures.EmptyUntilText()+"}\n"+
+		"tokens: {issuers: [{issuer: app, allow-unsigned-jwe: true, decryption-keys-file: "+file+"}]}\n")
+}
+
 // TestServeUnsignedJWE: an entry for Auth.js has no signing key, and its tokens have no iss.
 func TestServeUnsignedJWE(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keys")
 	raw := unsignedJWE(t, file, newEncryptionKey())
-	s := serveIn(t, "tokens: {issuers: [{issuer: app, allow-unsigned-jwe: true, decryption-keys-file: "+file+"}]}\n")
+	s := serveUnsignedJWE(t, file)
 	s.want(200, "before the logout", "GET", "/v1/check", raw, "")
 	s.want(200, "the logout", "DELETE", "/v1/session", raw, "")
 	s.want(401, "after the logout", "GET", "/v1/check", raw, "")
@@ -127,7 +133,7 @@ func TestServeDropsADecryptionKey(t *testing.T) {
 	kept, dropped := newEncryptionKey(), newEncryptionKey()
 	ofKept, ofDropped := unsignedJWE(t, file, kept), unsignedJWE(t, file, dropped)
 	put(t, file, kept+"\n"+dropped)
-	s := serveIn(t, "tokens: {issuers: [{issuer: app, allow-unsigned-jwe: true, decryption-keys-file: "+file+"}]}\n")
+	s := serveUnsignedJWE(t, file)
 	s.want(200, "before its key is dropped", "GET", "/v1/check", ofDropped, "")
 	put(t, file, kept)
 	fixtures.Eventually(t, "the refusal of the cached token", func() bool {

@@ -73,6 +73,7 @@ func (c *logoutCluster) addMembers() {
 	for i, addr := range gossip {
 		n := c.newNode(fmt.Sprint("m", i), true)
 		n.flags = append(n.flags, "--config", c.file("members.yaml"))
+		n.flags = append(n.flags, "--store.empty-until", fixtures.EmptyUntilText()) // Expired tokens predate the list.
 		if url := c.condition.databaseURL; url != "" {
 			n.flags = append(n.flags, "--store.url", url, "--gossip.off=true")
 		} else {

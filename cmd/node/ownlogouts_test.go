@@ -26,6 +26,7 @@ func TestBackendEndsTheApplicationsOwnTokens(t *testing.T) {
 	s.expect(1, old, "check", "revoked")
 	s.expect(0, s.token("access", 8, jwt.MapClaims{"iat": now - 10}), "check")
 
+	s.expect(0, s.token("access", 9, jwt.MapClaims{"sid": "phone"}), "check")
 	s.call("DELETE", "/v1/sessions/phone", "", 200, `"scope":"sid"`)
 	s.expect(1, s.token("access", 9, jwt.MapClaims{"sid": "phone"}), "check", "revoked")
 	s.expect(0, s.token("access", 9, jwt.MapClaims{"sid": "laptop"}), "check")

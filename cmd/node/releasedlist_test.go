@@ -168,7 +168,7 @@ func (s *surface) checkEntry(setting, key string) string {
 	if err := os.WriteFile(file, []byte("- "+key+": "+value), 0o600); err != nil {
 		s.t.Fatal(err)
 	}
-	return s.output("config", "check", "--"+setting, file)
+	return s.output("config", "check", "--"+setting, file, "--data.dir", s.t.TempDir(), alone)
 }
 
 func (s *surface) takesEntryKey(setting, key string) bool {

@@ -61,9 +61,10 @@ func (l sharedList) open(issuer token.TrustedIssuer) *guard.Guard {
 // env returns a member's variables. listen may be empty.
 func (l sharedList) env(listen string) map[string]string {
 	return map[string]string{
-		"RESCIND_CLUSTER_KEY":   base64.StdEncoding.EncodeToString(loginKey),
-		"RESCIND_GOSSIP_OFF":    "true",
-		"RESCIND_FOLLOW_LISTEN": listen,
+		"RESCIND_CLUSTER_KEY":       base64.StdEncoding.EncodeToString(loginKey),
+		"RESCIND_GOSSIP_OFF":        "true",
+		"RESCIND_STORE_EMPTY_UNTIL": fixtures.EmptyUntilText(),
+		"RESCIND_FOLLOW_LISTEN":     listen,
 	}
 }
 
