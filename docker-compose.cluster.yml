@@ -33,8 +33,8 @@ x-node: &node
     timeout: 4s
     retries: 15
 
+# Compose names an image after each of these services. A build fails if two services export one name.
 x-bench: &bench
-  image: ${BENCH_IMAGE:-rescind-bench:local}
   build:
     context: .
     dockerfile: deploy/Dockerfile
@@ -44,7 +44,7 @@ x-bench: &bench
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  tmpfs: ["/tmp:uid=65532,gid=65532"]
+  tmpfs: ["/tmp:mode=1777"]
   volumes: ["keys:/keys:ro"]
   depends_on:
     node1: {condition: service_healthy}
@@ -133,7 +133,8 @@ x-nats: &nats
   image: &nats-image nats:2.15.4-alpine
   restart: unless-stopped
   healthcheck:
-    test: ["CMD", "wget", "-q", "-O", "/dev/null", "http://127.0.0.1:8222/healthz"]
+    # Docker gives containers the client's proxy. BusyBox would send even this request there, whatever no_proxy says.
+    test: ["CMD", "wget", "-Y", "off", "-q", "-O", "/dev/null", "http://127.0.0.1:8222/healthz"]
     interval: 5s
     timeout: 3s
     retries: 5
@@ -228,7 +229,7 @@ services:
   # api1 builds the image of all three replicas.
   api1:
     <<: *api
-    build: {context: ., dockerfile: deploy/Dockerfile, target: api}
+    build: {context: ., dockerfile: deploy/Dockerfile, target: api, args: {VERSION: "${VERSION:-}"}}
     command: ["api1:9000"]
     depends_on:
       copy-keys: {condition: service_completed_successfully}
@@ -252,6 +253,8 @@ services:
   replica: &replica
     image: ${REPLICA_IMAGE:-rescind-replica:local}
     build: {context: ., dockerfile: deploy/Dockerfile, target: replica, args: {VERSION: "${VERSION:-}"}}
+    # No registry may answer for that name. With "build", each "up" could replace all replicas, and so end all logins.
+    pull_policy: never
     profiles: [replicas]
     deploy: {replicas: 3}
     restart: unless-stopped
@@ -260,6 +263,12 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     depends_on: [replica-nats]
+    # The image has such a check too, but Podman can drop it.
+    healthcheck:
+      test: ["CMD", "/replica", "healthcheck"]
+      interval: 2s
+      timeout: 4s
+      start_period: 150s
     # The service replica-window finds the replicas of either profile by this name.
     networks: {default: {aliases: [each-replica]}}
     environment:
@@ -268,10 +277,8 @@ services:
       # Either transport is enough.
       RESCIND_GOSSIP_JOIN: dns+replica:7946
       RESCIND_NATS_URL: nats://replica-nats:4222
-      # Metrics, the dashboard and the admin API. The port is open only inside the Compose network.
+      # Prometheus reads the metrics here. The port is open only inside the Compose network.
       RESCIND_ADMIN_ADDR: 0.0.0.0:9000
-      RESCIND_ADMIN_TOKEN_FILE: /run/secrets/replica-admin-token
-    secrets: [replica-admin-token]
 
   # This server only passes messages on, so it needs neither JetStream nor a volume.
   replica-nats:
@@ -283,27 +290,33 @@ services:
     security_opt: ["no-new-privileges:true"]
 
   balancer: &balancer
-    image: haproxy:3.2-alpine
+    build: {context: deploy, dockerfile: balancer.Dockerfile}
     profiles: [replicas]
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    depends_on: [replica]
+    depends_on:
+      replica: {condition: service_healthy}
+    # The balancer is healthy when it serves a login. A login stores nothing.
+    healthcheck: &balancer-check
+      test: ["CMD", "wget", "-Y", "off", "-q", "-O", "/dev/null", "--post-data=user=ada", "http://127.0.0.1:8000/login"]
+      interval: 2s
+      timeout: 4s
+      start_period: 150s
     ports: ["127.0.0.1:${BALANCER_PORT:-8000}:8000"]
-    volumes: ["./deploy/replicas-haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
 
-  # These replicas find each other in the database. Their image has the health check. RESCIND_CLUSTER_KEY is optional
-  # for a new list, because the database can store a key. A list that was founded with the variable goes on needing it.
+  # These replicas find each other in the database. RESCIND_CLUSTER_KEY is optional for a new list, because the database
+  # can store a key. A list that was founded with the variable goes on needing it.
   replica-sql:
     <<: *replica
+    image: ${REPLICA_IMAGE:-rescind-replica-sql:local}
     profiles: [replicas-sql]
     depends_on:
       postgres: {condition: service_healthy}
     environment:
       <<: *replica-settings
       DATABASE_URL: postgres://postgres:${REPLICA_DB_PASSWORD:-public}@postgres/postgres?sslmode=disable
-    secrets: []
 
   postgres: &postgres
     image: postgres:17-alpine
@@ -340,6 +353,7 @@ services:
     profiles: [replicas-sql]
     deploy: {replicas: 2}
     networks: [default]
+    healthcheck: {disable: true}
     depends_on:
       postgres-devices: {condition: service_healthy}
     environment:
@@ -348,7 +362,6 @@ services:
       # These two defaults are public.
       JWT_SECRET: ${DEVICES_JWT_SECRET:-another public secret, for this demo only}
       PASSWORD: ${DEVICES_PASSWORD:-public}
-    secrets: []
 
   # Two applications in one database would each need RESCIND_CLUSTER_NAME.
   postgres-devices:
@@ -359,6 +372,10 @@ services:
     <<: *balancer
     profiles: [replicas-sql]
     depends_on: [devices]
+    # This login needs the password, and stores a session.
+    healthcheck:
+      <<: *balancer-check
+      test: ["CMD", "wget", "-Y", "off", "-q", "-O", "/dev/null", "http://127.0.0.1:8000/ready"]
     environment: {SERVICE: devices}
     ports: ["127.0.0.1:${DEVICES_PORT:-8001}:8000"]
 
@@ -455,7 +472,7 @@ services:
     ports: ["127.0.0.1:${PROMETHEUS_PORT:-9090}:9090"]
     volumes:
       - ./deploy/observe/prometheus.yml:/etc/prometheus/prometheus.yml:ro
-      - ./deploy/observe/rules.yml:/etc/prometheus/rules.yml:ro
+      - ./deploy/helm/rescind/rules.yml:/etc/prometheus/rules.yml:ro
       - prometheus:/prometheus
 
   grafana:
@@ -469,10 +486,6 @@ services:
       - ./deploy/observe/grafana/provisioning:/etc/grafana/provisioning:ro
       - ./deploy/observe/grafana/dashboards:/var/lib/grafana/dashboards:ro
       - grafana:/var/lib/grafana
-
-secrets:
-  # The default is public, like the replicas' other secrets.
-  replica-admin-token: {file: "${REPLICA_ADMIN_TOKEN_FILE:-./deploy/replicas-demo-token.txt}"}
 
 volumes:
   keys:

@@ -14,7 +14,8 @@ COPY cmd/go.mod cmd/go.sum cmd/
 RUN go -C cmd mod download && mkdir -p /out/data /out/keys
 # .dockerignore lets only the sources through.
 COPY . .
-ARG VERSION
+# With this default, a build that passes no version shares its layers with one that passes an empty version.
+ARG VERSION=""
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/rescind ./cmd/node
 
 # The bench, for the profile of that name in docker-compose.cluster.yml: --target bench.
@@ -62,7 +63,7 @@ ENTRYPOINT ["/devices"]
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
-COPY LICENSE NOTICE /
+COPY --chown=65532:65532 LICENSE NOTICE /
 COPY --from=build /out/rescind /rescind
 COPY --from=build --chown=65532:65532 /out/data /data
 COPY --from=build --chown=65532:65532 /out/keys /keys

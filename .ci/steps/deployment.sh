@@ -106,7 +106,7 @@ containers() { # [--quick]
   docker compose version >/dev/null 2>&1 || need docker-compose docker-compose
   need curl curl
   stand_ins
-  [ -z "${NODE_IMAGE:-}" ] || printf '%s\n' "$NODE_IMAGE" "$BENCH_IMAGE" >>"$CI_TEMP/images"
+  [ -z "${NODE_IMAGE:-}" ] || echo "$NODE_IMAGE" >>"$CI_TEMP/images"
   exec .ci/deployment/compose-test "$@"
 }
 quick_containers() { containers --quick; }
