@@ -76,7 +76,6 @@ func (f *fixture) token() string {
 func (f *fixture) spawn(name, program string, args ...string) *launch.Process {
 	cmd := exec.Command(program, args...)
 	cmd.Dir = f.dir
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return launch.Start(f, name, cmd)
 }
 

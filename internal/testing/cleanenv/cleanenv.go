@@ -4,6 +4,9 @@
 //
 // It leaves what finds and configures the tools, such as PATH and GOFLAGS, and what CI gives to a test, such as
 // SQLTEST_POSTGRES. It changes nothing in a program that is not a test.
+//
+// The Go runtime reads GOMAXPROCS, GOMEMLIMIT and GOGC before this package runs, so they still limit the test binary.
+// The programs that it starts get only the values that their test sets.
 package cleanenv
 
 import (

@@ -20,27 +20,34 @@ func (n *Network) Dial(ctx context.Context, host int, addr string) (conn net.Con
 }
 
 // Inside calls f on a thread that is inside a host.
-func (n *Network) Inside(host int, f func()) error {
-	runtime.LockOSThread()
-	own, err := os.Open("/proc/thread-self/ns/net")
-	if err != nil {
-		return err
-	}
-	defer own.Close()
+//
+// It unlocks that thread even if f ends its goroutine, as t.Fatal does. A locked thread would end with the goroutine,
+// and the kernel would then kill every server that any test has started from that thread.
+func (n *Network) Inside(host int, f func()) (err error) {
 	other, err := os.Open("/run/netns/" + n.name(host))
 	if err != nil {
 		return err
 	}
 	defer other.Close()
+
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	own, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		return err
+	}
+	defer own.Close()
+
 	if err := unix.Setns(int(other.Fd()), unix.CLONE_NEWNET); err != nil {
 		return fmt.Errorf("enter %s: %w", n.name(host), err)
 	}
+	defer func() {
+		if back := unix.Setns(int(own.Fd()), unix.CLONE_NEWNET); back != nil {
+			runtime.LockOSThread() // No other goroutine may get a thread that is stuck in the host.
+			err = fmt.Errorf("come back from %s: %w", n.name(host), back)
+		}
+	}()
 	f()
-	if back := unix.Setns(int(own.Fd()), unix.CLONE_NEWNET); back != nil {
-		// The thread stays locked, and ends with its goroutine.
-		return fmt.Errorf("come back from %s: %w", n.name(host), back)
-	}
-	runtime.UnlockOSThread()
 	return nil
 }
 
