@@ -55,7 +55,7 @@ func read(t *testing.T, path string, decode func([]byte, any) error, to any) {
 func expressions(t *testing.T) map[string]string {
 	all := map[string]string{}
 	var r rules
-	read(t, "../../deploy/observe/rules.yml", yaml.Unmarshal, &r)
+	read(t, "../../deploy/helm/rescind/rules.yml", yaml.Unmarshal, &r)
 	for _, g := range r.Groups {
 		for _, rule := range g.Rules {
 			all["alert "+rule.Alert] = rule.Expr
@@ -128,7 +128,7 @@ func TestEveryMetricExists(t *testing.T) {
 // does not, which promtool runs.
 func TestEveryAlertSaysWhatToDo(t *testing.T) {
 	var r rules
-	read(t, "../../deploy/observe/rules.yml", yaml.Unmarshal, &r)
+	read(t, "../../deploy/helm/rescind/rules.yml", yaml.Unmarshal, &r)
 	var cases struct {
 		Tests []struct {
 			Expr []struct {

@@ -62,12 +62,27 @@ func TestReadmeStepsWithCompose(t *testing.T) {
 	atBalancer := strings.NewReplacer("8080", "8000", "8081", "8000", "8082", "8000")
 	statuses := blocksOf(read(t, "README.md"), "text")[0]
 
+	// Docker gives each container this proxy, which is a closed port of that container.
+	settings := t.TempDir()
+	const proxy = `{"proxies": {"default": {"httpProxy": "http://127.0.0.1:3128"}}}`
+	if err := os.WriteFile(filepath.Join(settings, "config.json"), []byte(proxy), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("DOCKER_CONFIG", settings)
+
+	const loginAcrossUp = `TOKEN=$(curl -fsS 127.0.0.1:8000/login -d user=bob)
+docker compose up --wait
+docker compose up --wait --scale replica=4
+curl -sS 127.0.0.1:8000/me --oauth2-bearer "$TOKEN" -o /dev/null -w 'status %{http_code}\n'
+`
+
 	inEachShell(t, func(t *testing.T, s shell) {
 		defer expectNoContainers(t)
 		defer s.expect(t, blocks.down, "Removed") // After a failure too, the next shell must start from nothing.
 
 		s.expect(t, blocks.up, windowVerdict)
 		s.expect(t, atBalancer.Replace(blocks.logout), statuses)
+		s.expect(t, loginAcrossUp, "status 200")
 		s.expect(t, blocks.load, "passed: ")
 	})
 }
@@ -80,13 +95,14 @@ func expectNoContainers(t *testing.T) {
 	}
 }
 
-// inEachShell runs a test with bash and with zsh, in a fresh clone of the last commit. The test may leave no process.
+// inEachShell runs a test with bash and with zsh, in a fresh clone of the last commit, which only its owner may read.
+// The test may leave no process.
 func inEachShell(t *testing.T, test func(*testing.T, shell)) {
 	if !*runReadme {
 		t.Skip("run .ci/step readme")
 	}
 	clone := filepath.Join(t.TempDir(), "rescind")
-	output(t, "git", "clone", "--quiet", "--shared", root, clone)
+	output(t, "sh", "-c", `umask 077 && git clone --quiet --shared "$0" "$1"`, root, clone)
 
 	for _, s := range []shell{
 		{program: "bash", noSettings: "--norc", dir: clone},
