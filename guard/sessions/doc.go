@@ -26,8 +26,7 @@
 //
 // The application's login route takes these steps:
 //
-//	options := sessions.From(r)
-//	options.AuthenticatedAt = time.Now() // Take the time first, so that a password change meanwhile ends this login.
+//	options := sessions.From(r) // Call From first, so that a password change meanwhile ends this login.
 //	// Check the password here. user is the stored ID, and not the typed name.
 //	tokens, err := s.Login(ctx, user, options)
 //	s.Respond(w, tokens, err)

@@ -37,7 +37,7 @@ type Options struct {
 
 	// AuthenticatedAt is when the application began to check the user's credentials. Take it before you read the password
 	// hash: a login with the old password then cannot outlive the logout that follows a change of the password. The
-	// session's lifetime counts from this time. The zero value means now.
+	// session's lifetime counts from this time. [From] sets it, and the zero value means now.
 	AuthenticatedAt time.Time
 
 	// Claims stay in all access tokens of the session, as a tenant does. They are stored in the session's row. A claim
@@ -52,12 +52,13 @@ type Options struct {
 }
 
 // From returns the Options of a login request: Device is its User-Agent, and IP is the address of its connection.
-// Behind a proxy, that is the proxy's address, so set IP yourself.
+// Behind a proxy, that is the proxy's address, so set IP yourself. AuthenticatedAt is now, so call From before you
+// check the password, and after a LogoutUser of your own.
 //
 // The result also remembers the session in the request's Config.Cookie. Login ends that session, because the new
 // cookie replaces it.
 func From(r *http.Request) Options {
-	o := Options{Device: r.UserAgent(), IP: r.RemoteAddr, browser: browserOf(r)}
+	o := Options{Device: r.UserAgent(), IP: r.RemoteAddr, AuthenticatedAt: time.Now(), browser: browserOf(r)}
 	if peer, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		o.IP = peer.Addr().Unmap().String()
 	}

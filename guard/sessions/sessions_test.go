@@ -182,6 +182,12 @@ func TestLoginAndLogoutOfTheUser(t *testing.T) {
 		_, err := a.Login(ctx, "ada", sessions.Options{AuthenticatedAt: passwordRead})
 		wantIs(t, err, token.ErrSuperseded)
 
+		underWay := sessions.From(loginRequest())
+		wantNil(t, a.guard.LogoutUser(ctx, "ada"))
+		_, err = a.Login(ctx, "ada", underWay)
+		wantIs(t, err, token.ErrSuperseded)
+		a.wantLive(must(a.Login(ctx, "ada", sessions.From(loginRequest()))))
+
 		during.next = func() { wantNil(t, a.guard.LogoutUser(ctx, "ada")) }
 		_, err = a.Login(ctx, "ada", sessions.Options{})
 		wantIs(t, err, token.ErrSuperseded)
