@@ -66,9 +66,10 @@ func serve(t testing.TB, node *cluster.Node, changes ...func(*forwardauth.Settin
 	verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 		Issuers: []token.TrustedIssuer{{
 			Issuer: issuer, Algorithms: []string{"HS256"}, HS256Secret: secret, SenderConstrained: token.BoundCheck,
+			AllowAnyAudience: true, // The recipes pass require_aud.
 		}, {
 			Issuer: nonceIssuer, Algorithms: []string{"HS256"}, HS256Secret: secret,
-			SenderConstrained: token.BoundCheck, DPoPNonce: true,
+			SenderConstrained: token.BoundCheck, DPoPNonce: true, AllowAnyAudience: true,
 		}},
 		Checker: node,
 	})
