@@ -89,5 +89,9 @@ func (n *Node) RecentPause() (began, ended time.Duration, ok bool) { return n.en
 // peer has a longer lifetime, that lifetime applies until its tokens have expired.
 func (n *Node) Retention() time.Duration { return n.engine().Retention() }
 
+// LifetimeAt returns the list's limit for a token with this time of issue, if the list's lifetime has been raised since
+// then, and otherwise rescind.MaxLifetimeLimit. A longer token could outlive its revocation. LifetimeAt does not block.
+func (n *Node) LifetimeAt(issued rescind.Millis) time.Duration { return n.engine().LifetimeAt(issued) }
+
 // Suspensions counts the subjects that are suspended now. It visits each of them, so use it for diagnosis only.
 func (n *Node) Suspensions() int { return n.engine().Suspensions() }

@@ -73,7 +73,7 @@ func adviceFor(refusal *token.Error) string {
 	is := func(target error) bool { return errors.Is(refusal, target) }
 
 	switch {
-	case is(errOptions):
+	case is(errOptions), is(token.ErrLifetime) && strings.Contains(refusal.Advice, "store.empty-until"):
 		return refusal.Advice
 	case is(token.ErrLifetime) && strings.Contains(refusal.Advice, "access-lifetime"):
 		return "a token without iat must fit guard.Config.Issuer.AccessLifetime, which defaults to " +

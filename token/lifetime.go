@@ -42,6 +42,15 @@ func (v *Verifier) clusterLifetime() time.Duration {
 	return v.config.MaxLifetime
 }
 
+// lifetimeAt returns the list's limit for a token that was issued before its lifetime was raised, and otherwise
+// rescind.MaxLifetimeLimit.
+func (v *Verifier) lifetimeAt(iat rescind.Millis) time.Duration {
+	if v.node.Raises == nil {
+		return rescind.MaxLifetimeLimit
+	}
+	return v.node.Raises.LifetimeAt(iat)
+}
+
 // expiry returns when a expires under r. A token without exp expires after r.withoutExp, or else after the maximum
 // lifetime.
 func (v *Verifier) expiry(a *signedToken, r verifyOptions) rescind.Millis {
@@ -51,9 +60,9 @@ func (v *Verifier) expiry(a *signedToken, r verifyOptions) rescind.Millis {
 	case a.claims.exp != 0:
 		return a.claims.exp
 	case r.withoutExp > 0:
-		return a.claims.iat.Add(min(r.withoutExp, v.maxLifetime()))
+		return a.claims.iat.Add(min(r.withoutExp, v.maxLifetime(), v.lifetimeAt(a.claims.iat)))
 	}
-	return a.claims.iat.Add(v.maxLifetime())
+	return a.claims.iat.Add(min(v.maxLifetime(), v.lifetimeAt(a.claims.iat)))
 }
 
 // checkLifetime refuses a token that could outlive its own revocation.
@@ -76,9 +85,25 @@ func (v *Verifier) checkLifetime(a *signedToken, r verifyOptions, now rescind.Mi
 	case c.exp.Add(a.refreshWindow()) > v.horizon(a, now, r):
 		return refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
 			"the time from issue to exp, plus any refresh-window, must fit within tokens.max-lifetime")
+	case c.iat != 0 && c.exp != 0 && !r.toRevoke && lastUse(a, r, now) > c.iat.Add(v.lifetimeAt(c.iat)):
+		return errLongerThanFormerLifetime
 	}
 	return nil
 }
+
+// lastUse returns the expiry of a, or now if a is being refreshed after its expiry. The rest of the refresh window does
+// not count, because that window may have grown together with the lifetime.
+func lastUse(a *signedToken, r verifyOptions, now rescind.Millis) rescind.Millis {
+	if r.inWindow {
+		return max(a.claims.exp, min(now, a.claims.exp.Add(a.refreshWindow())))
+	}
+	return a.claims.exp
+}
+
+var errLongerThanFormerLifetime = refuseClaim(ErrLifetime, "time", "exp",
+	"the token lives longer than was allowed when it was issued; log in again",
+	"the lifetime was raised later, so the token may have outlived its logout; only at a first deployment, set "+
+		"store.empty-until to accept such tokens")
 
 // These two refusals mean that the issuer's settings date a token too late. The token is accepted once that date has
 // come, and a logout before then misses it.

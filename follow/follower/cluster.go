@@ -34,6 +34,10 @@ func (n *Node) ClusterLifetime() time.Duration { return n.replica.MaxLifetime() 
 // until the tokens of that lifetime have expired.
 func (n *Node) Retention() time.Duration { return n.replica.Retention(n.now().Wall) }
 
+// LifetimeAt returns the members' limit for a token with this time of issue, if they have raised their lifetime since
+// then, and otherwise rescind.MaxLifetimeLimit. It does not block.
+func (n *Node) LifetimeAt(issued rescind.Millis) time.Duration { return n.replica.LifetimeAt(issued) }
+
 // checkExpiry handles a revocation that is made before the node has had any parent. It returns rescind.ErrNotReady if
 // rev expires beyond the lifetime that the node assumes. The members' lifetime may be longer, so rev is not known to be
 // invalid.

@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/keys"
+	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 )
 
@@ -38,18 +39,23 @@ type tokenComparer struct {
 	// storing is the lock that store holds. With a mutex, the clock of testing/synctest would stop while Shutdown waits.
 	storing chan struct{}
 
-	secretsDiffer, lifetimesDiffer episode // Only compare uses these fields.
+	emptyUntil time.Time                                    // Config.EmptyUntil
+	write      func(records ...rescind.Record) (seq uint64) // This is loop.proposeOwn; loop.start sets it.
+
+	// Only compare uses these fields.
+	secretsDiffer, lifetimesDiffer episode
+	hasBeenReady                   bool
 }
 
 // compare returns the differences from the live peers in v. The loop calls it before it publishes v, so a joining node
-// has its peers' lifetime before it is ready.
-func (c *tokenComparer) compare(v *view) (reasons []Reason) {
-	longest := c.own.Lifetime
+// has its peers' lifetime before it is ready. isReady says whether the node is ready with v.
+func (c *tokenComparer) compare(v *view, isReady bool) (reasons []Reason) {
+	longest, shortest := c.own.Lifetime, c.own.Lifetime
 	for _, m := range v.members {
 		if !m.Alive || m.Tokens.Lifetime == 0 {
 			continue
 		}
-		longest = max(longest, m.Tokens.Lifetime)
+		longest, shortest = max(longest, m.Tokens.Lifetime), min(shortest, m.Tokens.Lifetime)
 		if m.Tokens.Lifetime != c.own.Lifetime && !Has(reasons, ReasonLifetimesDiffer) {
 			reasons = append(reasons, because(ReasonLifetimesDiffer, "the maximum token lifetime is %v here and %v at "+
 				"%.80q: give all nodes the same guard.Config.Lifetime or tokens.max-lifetime",
@@ -65,14 +71,65 @@ func (c *tokenComparer) compare(v *view) (reasons []Reason) {
 	}
 	now := rescind.MillisOf(c.state.now())
 	if !v.clockOff && (c.remember || Has(reasons, ReasonLifetimesDiffer)) {
+		former := c.formerLifetime(now)
 		c.replica.NoteLifetime(longest, now)
+		if former > 0 && shortest < longest {
+			former = max(former, shortest) // Nodes that do not remember their lifetime may have outgrown the record.
+		}
+		if isReady && former > 0 && former+time.Second < longest {
+			c.raise(former, longest, now)
+		}
 	}
+	c.hasBeenReady = c.hasBeenReady || isReady
+	c.applyRaises()
 	if _, isDue := c.replica.DueLifetime(now); isDue {
 		signal(c.due)
 	}
 	c.warnAfter(&c.secretsDiffer, 0, ReasonSecretsDiffer, reasons, v.at)
 	c.warnAfter(&c.lifetimesDiffer, usualRollout, ReasonLifetimesDiffer, reasons, v.at)
 	return reasons
+}
+
+// formerLifetime returns how long the list has kept revocations so far, or 0 if this node cannot know.
+func (c *tokenComparer) formerLifetime(now rescind.Millis) time.Duration {
+	if c.hasBeenReady {
+		return c.replica.Retention(now)
+	}
+	return c.replica.StoredLifetime(now)
+}
+
+// raise writes that the list's lifetime grows; see recordfmt.Raise. The new lifetime record goes with that record, so
+// that no later start repeats the raise, which would refuse the tokens that were issued in between.
+func (c *tokenComparer) raise(from, to time.Duration, now rescind.Millis) {
+	if to == c.own.Lifetime {
+		c.log.Warn("this node raises the list's token lifetime, so all nodes keep later logouts that long; give scripts "+
+			"the application's own guard.Config.Lifetime or tokens.max-lifetime", "from", from.Round(time.Second), "to", to)
+	}
+
+	raise := recordfmt.Raise{At: now / 1000 * 1000, Former: from} // The iat of a new token is rounded down too.
+	if c.isWaived(raise) {
+		return
+	}
+	c.replica.LoadRaises()
+	lifetime, _ := c.replica.DueLifetime(now)
+	c.write(c.replica.RaiseRecord(len(c.replica.Raises()), raise), lifetime)
+}
+
+// applyRaises puts the list's raises into effect, and lifts those that Config.EmptyUntil waives.
+func (c *tokenComparer) applyRaises() {
+	c.replica.LoadRaises()
+	for n, raise := range c.replica.Raises() {
+		if c.isWaived(raise) && raise.Former < rescind.MaxLifetimeLimit {
+			raise.Former = rescind.MaxLifetimeLimit
+			c.write(c.replica.RaiseRecord(n, raise))
+			c.replica.LoadRaises()
+			c.log.Warn("tokens that were too long for an earlier lifetime are accepted; " + onlyForFirstDeployment)
+		}
+	}
+}
+
+func (c *tokenComparer) isWaived(raise recordfmt.Raise) bool {
+	return c.emptyUntil.After(raise.At.Time())
 }
 
 // warnAfter logs the reason of this kind once it has lasted for delay, and then every hour.
@@ -106,11 +163,6 @@ func (c *tokenComparer) store(ctx context.Context) {
 	if !isDue || !c.state.isReady() || c.state.checkAccepting() != nil {
 		return
 	}
-	if before := c.replica.StoredLifetime(now); before > 0 && before+time.Second < c.own.Lifetime {
-		c.log.Warn("this node raises the list's token lifetime, so all nodes keep later logouts that long; give scripts "+
-			"the application's own guard.Config.Lifetime or tokens.max-lifetime", "from", before.Round(time.Second),
-			"to", c.own.Lifetime)
-	}
 
 	ctx, cancel := context.WithTimeout(rescind.AsAdministrator(ctx), storageGrace)
 	defer cancel()
@@ -121,3 +173,6 @@ func (c *tokenComparer) store(ctx context.Context) {
 
 // Retention implements [rescind/cluster.Node.Retention].
 func (n *Node) Retention() time.Duration { return n.replica.Retention(rescind.MillisOf(n.cfg.Now())) }
+
+// LifetimeAt implements [rescind/cluster.Node.LifetimeAt].
+func (n *Node) LifetimeAt(issued rescind.Millis) time.Duration { return n.replica.LifetimeAt(issued) }

@@ -74,9 +74,9 @@ func (r *Replica) DueLifetime(now rescind.Millis) (_ rescind.Record, isDue bool)
 	return due, !coversLifetime(held, lifetimeOf(*noted), noted.IssuedBefore)
 }
 
-// Revocations counts the set's records, except those that only carry the list's lifetime and its start time.
+// Revocations counts the set's records, except those that only carry the list's lifetimes and its start time.
 func (r *Replica) Revocations() int {
-	count := r.set.Len()
+	count := r.set.Len() - len(r.Raises())
 	for _, key := range []rescind.Key{lifetimeKey, startKey} {
 		if _, isHeld := r.set.Lookup(r.Digest(key)); isHeld {
 			count--
