@@ -1,10 +1,13 @@
 package auto
 
 import (
+	"errors"
 	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"rescind/token"
 )
 
 func TestGetenvAndLoggerReplaceThoseOfTheProcess(t *testing.T) {
@@ -24,7 +27,9 @@ func testGetenvAndLoggerReplaceThoseOfTheProcess(t *testing.T, via entrance) {
 		settings["RESCIND_CLUSTER_ALONE"] = "true"
 		g := must(via(t.Context(), cfg))
 		defer g.Close()
-		must(g.Check(t.Context(), mint("")))
+		if _, err := g.Check(t.Context(), mint("")); !errors.Is(err, token.ErrNotReady) {
+			t.Errorf("a token without a user: got %v, want ErrNotReady", err)
+		}
 		if !log.hasLogged("msg=ready") || !log.hasLogged("UserClaim") {
 			t.Error("Logger lacks the messages of the node or of the verifier")
 		}

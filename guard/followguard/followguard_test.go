@@ -93,7 +93,8 @@ func newParent(t *testing.T, cfg guard.Config, more ...string) *parent {
 func (p *parent) start(t *testing.T, cfg guard.Config, more ...string) {
 	t.Helper()
 	variables := []string{
-		"DATA_DIR=" + p.dir, "FOLLOW_LISTEN=" + p.addr, "FOLLOW_WRITES=refuse",
+		"DATA_DIR=" + p.dir, "FOLLOW_LISTEN=" + p.addr, "FOLLOW_WRITES=refuse", "CLUSTER_ALONE=true",
+		"STORE_EMPTY_UNTIL=" + fixtures.EmptyUntilText(),
 		"CLUSTER_KEY=" + base64.StdEncoding.EncodeToString(clusterKey),
 	}
 	p.Guard = mustOpen(t, auto.Open, cfg, append(variables, more...)...)

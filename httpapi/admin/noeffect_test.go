@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/httpapi/internal/apitest"
+	"rescind/internal/recordfmt"
 	"rescind/token"
 	"rescind/token/signing"
 )
@@ -47,7 +49,11 @@ func TestARevocationThatCanEndNothingIsNotStored(t *testing.T) {
 		wantAnswer(t, r.Post(path, "{"+stray+"}"), http.StatusBadRequest, "closest trusted issuer")
 	}
 
-	if held := node.Holdings(); len(held) > 0 {
+	held := maps.Clone(node.Holdings())
+	for _, issuer := range recordfmt.InternalIssuers() { // The list has a record of its own creation.
+		delete(held, node.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: issuer}).Issuer())
+	}
+	if len(held) > 0 {
 		t.Errorf("the node has stored %v", held)
 	}
 	if strings.Contains(r.Log.String(), "eyJ") {

@@ -61,7 +61,10 @@ func newRig(t testing.TB, options ...grpc.ServerOption) *rig {
 	}
 	t.Cleanup(func() { node.Close() })
 	verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{
-		Issuers: []token.TrustedIssuer{{Issuer: issuer, Algorithms: []string{"HS256"}, HS256Secret: secret}}, Checker: node,
+		Issuers: []token.TrustedIssuer{
+			{Issuer: issuer, AllowAnyAudience: true, Algorithms: []string{"HS256"}, HS256Secret: secret},
+		},
+		Checker: node,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -164,8 +164,9 @@ func openVectorNode(t *testing.T) *engine.Node {
 	started := time.Now()
 	node, err := drivers.Open(t.Context(), engine.Config{
 		DataDir: t.TempDir(), Cluster: clusterName, Key: clusterKey, Logger: slog.New(slog.DiscardHandler),
-		Followers: &engine.Followers{Listen: "127.0.0.1:0"},
-		Now:       func() time.Time { return vectorsNow.Time().Add(time.Since(started)) },
+		EmptyUntil: vectorsNow.Time().Add(time.Hour),
+		Followers:  &engine.Followers{Listen: "127.0.0.1:0"},
+		Now:        func() time.Time { return vectorsNow.Time().Add(time.Since(started)) },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -128,7 +128,7 @@ func TestIntrospectStatesTheTokensOwnTimes(t *testing.T) {
 		Checker: apitest.NewFakeNode(),
 		Issuers: []token.TrustedIssuer{
 			{Issuer: apitest.Issuer, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret, AuthTime: true,
-				AllowNoExp: true},
+				AllowNoExp: true, Audience: []string{"api"}},
 		},
 	})
 	if err != nil {

@@ -52,7 +52,9 @@ func remoteRig(t *testing.T) (*apitest.Rig, *keyServer) {
 	server := &keyServer{t: t}
 	server.rotate()
 	r := apitest.New(t, func(c *httpapi.Config) {
-		issuer := token.TrustedIssuer{Issuer: apitest.Issuer, Algorithms: []string{"ES256"}, JWKSURL: apitest.Issuer}
+		issuer := token.TrustedIssuer{
+			Issuer: apitest.Issuer, Audience: []string{"api"}, Algorithms: []string{"ES256"}, JWKSURL: apitest.Issuer,
+		}
 		verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 			Issuers:    []token.TrustedIssuer{issuer},
 			Checker:    c.Node,

@@ -92,7 +92,8 @@ func entrancesAt(t *testing.T, node interface {
 	}))
 	verifier := must(token.NewVerifier(t.Context(), token.VerifierConfig{
 		Checker: node, Logger: quiet, Issuers: []token.TrustedIssuer{
-			own.Trust(), {Issuer: apitest.Issuer, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret},
+			own.Trust(),
+			{Issuer: apitest.Issuer, Audience: []string{"api"}, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret},
 		},
 	}))
 	t.Cleanup(verifier.Close)

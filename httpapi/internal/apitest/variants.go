@@ -39,6 +39,7 @@ func NewCheckingRig(t *testing.T, header string) *Rig {
 	t.Cleanup(func() { node.Close() })
 	issuer := token.TrustedIssuer{
 		Issuer:            Issuer,
+		Audience:          []string{"api"},
 		Algorithms:        []string{"HS256"},
 		HS256Secret:       Secret,
 		SenderConstrained: token.BoundCheck,
@@ -57,7 +58,9 @@ func NewCheckingRig(t *testing.T, header string) *Rig {
 // NewFrameworkRig returns an API whose issuer has the settings that change makes.
 func NewFrameworkRig(t *testing.T, change func(*token.TrustedIssuer)) *Rig {
 	r := New(t)
-	issuer := token.TrustedIssuer{Issuer: Issuer, Algorithms: []string{"HS256"}, HS256Secret: Secret}
+	issuer := token.TrustedIssuer{
+		Issuer: Issuer, AllowAnyAudience: true, Algorithms: []string{"HS256"}, HS256Secret: Secret,
+	}
 	change(&issuer)
 	if err := r.Config.Verifier.SetIssuers([]token.TrustedIssuer{issuer}); err != nil {
 		t.Fatal(err)
