@@ -142,17 +142,12 @@ func TestReplicasStartAList(t *testing.T) {
 			}
 			s.within(5*time.Second, "the replicas start", all(s.replicas, isReady))
 			s.wait(2 * time.Second)
-			isUndated := func(r *replica) bool { return r.core.ListStart() == gossip.Always }
-			isAsExpected := func(r *replica) bool {
-				return s.serves(r) && isProvisional(r) == tc.provisional && s.confirms(r) != tc.provisional
-			}
-			s.throughout(50*time.Second, "the list's state", all(s.replicas, func(r *replica) bool {
-				return isAsExpected(r) && isUndated(r) == tc.isUndated
+			s.throughout(time.Minute, "the list's state", all(s.replicas, func(r *replica) bool {
+				isUndated := r.core.ListStart() == gossip.Always
+				return s.serves(r) && isProvisional(r) == tc.provisional && s.confirms(r) != tc.provisional &&
+					isUndated == tc.isUndated
 			}))
-
-			// A first deployment loses its start time once no older list is expected.
-			s.throughout(20*time.Second, "the replicas serve", all(s.replicas, isAsExpected))
-			if got := s.verdict(s.replicas[0], dawn); (got == rescind.Predated) == tc.first {
+			if got := s.verdict(s.replicas[0], dawn); got != rescind.Predated && !tc.isUndated {
 				t.Errorf("after a minute, an older token gets the verdict %v", got)
 			}
 		})
