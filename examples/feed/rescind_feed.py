@@ -138,7 +138,7 @@ class Issuer:
     session_claim: str = ""
     subject_claim: str = ""
     client_claim: str = ""
-    auth_time: bool = False  # True also for the nodes' own issuer.url
+    auth_time: bool | None = None  # None if the entry leaves it out; True for the nodes' own issuer.url
     issued_at_precision: float = 0  # seconds
     published_lists: tuple[str, ...] = ()  # the URIs of the status lists that the cluster publishes
     allow_no_iss: bool = False
@@ -304,13 +304,22 @@ class Token:
         """Reports whether the token may be older than a list with this start time."""
         return start > 1 and (self._corrected_iat() or self._exp - max_lifetime) < start
 
+    def was_too_long(self, raised_at: int, former_lifetime: int) -> bool:
+        """Reports whether the token was issued before the lifetime was raised, and exceeds the former one."""
+        return 0 < self._iat < raised_at and (self._exp or time.time() * 1000) > self._iat + former_lifetime
+
     def _time_of_issue(self, issued: int) -> int:
-        if self._issuer.auth_time and self._login:
-            issued = min(issued, max(self._login, self._session_issued))
+        if self._issuer.auth_time is False or not self._login:
+            return self._latest(issued)
+        login = self._latest(max(self._login, self._session_issued))
+        if self._issuer.issued_at_precision == 0.001 and not self._issuer.auth_time and login % 1000 == 0:
+            login += 999  # Such an issuer has promised milliseconds only for iat.
+        return min(self._latest(issued), login)
+
+    def _latest(self, at: int) -> int:
+        """Returns the latest time for which a claim may stand, given the issuer's precision."""
         unit = round(self._issuer.issued_at_precision * 1000)
-        if unit > 1 and issued and issued % unit == 0:
-            issued += unit - 1
-        return issued
+        return at + unit - 1 if unit > 1 and at and at % unit == 0 else at
 
     def names(self) -> list[Name]:
         """Returns the token's names. A record under any one of them can revoke the token."""
@@ -344,7 +353,8 @@ class Token:
         refresh = re.search(rb"refresh|offline", payload, re.IGNORECASE) is not None
         if len(jti.value.encode()) == 1 or jti.value == user:
             kinds = ("false", "true") if refresh else ("false",)
-            users = [f"{one}\0{self._issued}\0{kind}" for one in users for kind in kinds]
+            issued = self._issued if self._issuer.auth_time else self._latest(self._corrected_iat())
+            users = [f"{one}\0{issued}\0{kind}" for one in users for kind in kinds]
         elif refresh and not users:
             return [jti]
         texts = [f"dated\0{jti.value}", *(f"siblings\0{jti.value}\0{one}" for one in users)]
@@ -472,6 +482,8 @@ class Feed:
             return True
         if ready and parsed.predates(self._list_start(), self._lifetime or 0):
             return True
+        if any(parsed.was_too_long(at, former) for at, former in self._raises()):
+            return True
         for name in filter(self._covered, parsed.names()):
             if not self._narrowed(name) or any(map(self._covered, parsed.narrow_names(name, payload))):
                 return True
@@ -496,6 +508,14 @@ class Feed:
         start, creation = (self._records.get(self.digests.of("jti", "urn:rescind:retired-key", name))
                            for name in ("list start", "list creation"))
         return max(start[0] if start else 0, (1 << 43) - creation[0] if creation else 0)
+
+    def _raises(self) -> list[tuple[int, int]]:
+        """Returns the times at which the list's lifetime was raised, each with the former lifetime."""
+        held = []
+        while record := self._records.get(
+                self.digests.of("jti", "urn:rescind:retired-key", f"lifetime raise {len(held)}")):
+            held.append(record)
+        return [(at, expires - (1 << 42)) for at, expires in held if expires > 1 << 42]
 
     def _covered(self, name: Name) -> bool:
         for digests in filter(None, (self.digests, self._legacy)):

@@ -33,3 +33,24 @@ sys.exit("\n".join(wrong) or None)
 		t.Errorf("%v\n%s", err, out)
 	}
 }
+
+func TestReaderKeepsTheFormerLifetimeOfOlderTokens(t *testing.T) {
+	needPython(t)
+	out, err := exec.CommandContext(t.Context(), python, "-B", "-c", `
+import base64, json, tempfile
+from rescind_feed import Feed
+with tempfile.NamedTemporaryFile("w") as key:
+    key.write(json.load(open("../../docs/reference/tokens.json"))["follower_key"])
+    key.flush()
+    feed = Feed([], key.name)
+feed._records[feed.digests.of("jti", "urn:rescind:retired-key", "lifetime raise 0")] = (1800000000000, 4398050111104)
+feed.ready.set()
+for iat, life, want in (1799999999, 3601, True), (1799999999, 3600, False), (1800000000, 3601, False):
+    claims = json.dumps({"iss": "i", "iat": iat, "exp": iat + life}).encode()
+    token = "e30." + base64.urlsafe_b64encode(claims).decode().rstrip("=") + ".AA"
+    assert feed.refuses_token(token) == want, (iat, life, want)
+`).CombinedOutput()
+	if err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
