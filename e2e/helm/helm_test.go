@@ -328,6 +328,21 @@ followers: {enabled: true, secret: f}
 	}
 }
 
+// Members without issuer.audience let each login choose its aud, so their followers must not answer it with 503.
+func TestFollowersAcceptTheAudiencesOfTheMembers(t *testing.T) {
+	t.Parallel()
+	for issuer, allowsAny := range map[string]bool{
+		`{url: "https://auth.example"}`:                  true,
+		`{url: "https://auth.example", audience: [api]}`: false,
+	} {
+		o := render(t, needed+"\nfollowers: {enabled: true, secret: f}\nissuer: "+issuer)
+		config := at(t, o["ConfigMap/r-rescind-follower"], "data", "node.yaml").(string)
+		if got := strings.Contains(config, "allow-any-audience: true"); got != allowsAny {
+			t.Errorf("with %s, the followers allow any audience: %t, want %t", issuer, got, allowsAny)
+		}
+	}
+}
+
 // TestNodeTakesTheSettings: what the chart writes passes "rescind config check",
 // with what settings adds, and with the secrets where the test can put them.
 func TestNodeTakesTheSettings(t *testing.T) {

@@ -47,6 +47,7 @@ secret:
 # The issuers whose tokens are accepted, in the format of tokens.issuers.
 issuers: []
 #  - issuer: https://login.example.com
+#    audience: [https://api.example.com]
 #    algorithms: [RS256]
 #    jwks-url: https://login.example.com/.well-known/jwks.json
 

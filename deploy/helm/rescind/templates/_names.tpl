@@ -113,6 +113,7 @@ members' Secret, except in tokens.issuers. followers.settings overrides them. */
 {{- with $members.issuer }}{{ if .url }}
 {{- $row := dict "issuer" .url "auth-time" true "types" (list "at+jwt") "sender-constrained" "check" "jwks-url" (printf "%s/.well-known/jwks.json" (trimSuffix "/" .url)) }}
 {{- $row = merge $row (pick . "audience" "dpop-nonce") }}
+{{- if not .audience }}{{ $_ := set $row "allow-any-audience" true }}{{ end }}
 {{- $_ := set $c.tokens "issuers" (append ($c.tokens.issuers | default list) $row) }}
 {{- end }}{{ end }}
 {{- $own := dict
