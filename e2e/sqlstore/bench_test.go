@@ -17,7 +17,8 @@ import (
 const usualRoundTrip = 2 * time.Millisecond
 
 func newLink() guard.Claims {
-	return guard.Claims{Raw: rand.Text(), User: rand.Text(), IssuedAt: time.Now(), ExpiresAt: time.Now().Add(time.Hour)}
+	now := time.Now()
+	return guard.Claims{Raw: rand.Text(), User: rand.Text(), IssuedAt: now, ExpiresAt: now.Add(time.Hour)}
 }
 
 // The baseline is a plain INSERT through a pool of the same size.

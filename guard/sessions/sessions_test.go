@@ -151,8 +151,8 @@ func TestRefreshCannotEscapeALogoutOfItsUser(t *testing.T) {
 			own := must(jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
 				"sub": "ada", "iat": time.Now().Unix(), "exp": time.Now().Unix() + 60, "auth_time": time.Now().Unix() - 600,
 			}).SignedString(secret))
-			if _, err := knowing.guard.Check(t.Context(), own); (err != nil) != authTime {
-				t.Errorf("with AuthTime %t, the application's own token gets %v", authTime, err)
+			if _, err := knowing.guard.Check(t.Context(), own); err == nil {
+				t.Errorf("with AuthTime %t, the application's own token escapes the logout", authTime)
 			}
 		})
 	}
