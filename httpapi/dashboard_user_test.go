@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"html"
+	"log/slog"
 	"net/url"
 	"strings"
 	"testing"
@@ -9,7 +10,9 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/httpapi"
 	"rescind/httpapi/internal/apitest"
+	"rescind/token"
 )
 
 // wantOnPage asserts that page has each part. It must lack a part that begins with "!".
@@ -208,6 +211,55 @@ func TestTheFormsNameAWrongInput(t *testing.T) {
 	noID := url.Values{"scope": {"jti"}, "token": {apitest.AccessToken(t, "jti", nil)}}
 	wantOnPage(t, p.post("revoke", noID), "The pasted token will be rejected.", "!sha256")
 	wantOnPage(t, p.RevokeByForm(p.cookie, noID).Body.String(), "The pasted token of", "!sha256")
+}
+
+// A new list refuses older tokens without any record, and an issuer without an audience refuses those that have aud.
+func TestTheFormsWithATokenThatADefaultRefuses(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		audience   []string
+		emptyUntil time.Time
+		says       []string
+	}{
+		"predated": {
+			audience: []string{"api"},
+			says:     []string{"Rejected: 401", "log in again", "Is it newer than the revocation list?", "!free of revocations"},
+		},
+		"no audience": {
+			emptyUntil: time.Now().Add(time.Hour),
+			says:       []string{"Cannot be checked: 503", "set audience", "!could not be verified"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			log := slog.New(slog.DiscardHandler)
+			node, err := cluster.Open(t.Context(), cluster.Config{DataDir: t.TempDir(), EmptyUntil: c.emptyUntil, Logger: log})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { node.Close() })
+			trusted := token.TrustedIssuer{
+				Issuer: apitest.Issuer, Audience: c.audience, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret,
+			}
+			verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{
+				Issuers: []token.TrustedIssuer{trusted}, Checker: node, Logger: log,
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(verifier.Close)
+			r := apitest.New(t, func(c *httpapi.Config) { c.Node, c.Verifier = node, verifier })
+			p := userPages{Rig: r, cookie: r.SignIn(apitest.AdminToken), raw: apitest.AccessToken(t)}
+
+			wantOnPage(t, p.post("check", url.Values{"token": {p.raw}}), c.says...)
+			wantOnPage(t, p.post("user", url.Values{"sub": {"alice"}}), ">Not suspended<")
+			for _, step := range []struct{ choice, heading string }{{"sid", "Revoked"}, {"suspend", "Suspended"}} {
+				receipt := p.RevokeByForm(p.cookie, url.Values{"scope": {step.choice}, "token": {p.raw}})
+				wantOnPage(t, receipt.Body.String(), "<h2>"+step.heading+"</h2>")
+			}
+			wantOnPage(t, p.post("check", url.Values{"token": {p.raw}}), "Rejected: 401", "is suspended until")
+		})
+	}
 }
 
 func TestTheFormRefusesWhatIsKnownToEndNothing(t *testing.T) {

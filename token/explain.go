@@ -295,6 +295,9 @@ func (v *Verifier) stepsOf(raw string, err error) []Step {
 		if s.Outcome = outcome; s.Check == failed {
 			s.Outcome, outcome = Failed, NotReached
 		}
+		if s.Outcome == Failed && errors.Is(err, ErrPredated) { // No revocation covers the token.
+			s.Asks = "Is it newer than the revocation list?"
+		}
 		out = append(out, s)
 	}
 	return out

@@ -14,6 +14,7 @@ import (
 	"github.com/chromedp/cdproto/audits"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/fetch"
 	cdplog "github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
@@ -213,10 +214,21 @@ func (b *browser) back() {
 	b.leaveBy(`history.back()`)
 }
 
-// doubleClick presses a button twice, unless the first click has led to another page by then.
+// doubleClick presses a button twice, as over a slow link: the second click comes before the answer to the first. The
+// browser holds that answer back for good, so the order does not depend on the machine's load.
 func (b *browser) doubleClick(button string) {
 	b.t.Helper()
-	const twice = `const click = () => document.querySelector(%q).click(); click(); setTimeout(click, 50)`
+	call(b, fetch.Enable, fetch.EnableParams{
+		Patterns: []*fetch.RequestPattern{{URLPattern: "*first-click", RequestStage: fetch.RequestStageResponse}},
+	})
+	const twice = `
+		const clickWith = (query) => {
+			const button = document.querySelector(%q);
+			button.form.action = new URL(button.form.action).pathname + query;
+			button.click();
+		};
+		clickWith("?first-click");
+		setTimeout(() => clickWith(""), 100);`
 	b.leaveBy(fmt.Sprintf(twice, button))
 }
 

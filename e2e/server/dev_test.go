@@ -11,9 +11,9 @@ import (
 )
 
 // startDev runs 'rescind dev' until it has printed its guide.
-func startDev(t *testing.T) *launch.Process {
+func startDev(t *testing.T, args ...string) *launch.Process {
 	t.Helper()
-	cmd := exec.Command(launch.Rescind(t), "dev", "--http", "127.0.0.1:0")
+	cmd := exec.Command(launch.Rescind(t), append([]string{"dev", "--http", "127.0.0.1:0"}, args...)...)
 	cmd.Env = append(cmd.Environ(), "TMPDIR="+t.TempDir()) // A killed process leaves its data behind.
 	p := launch.Start(t, "rescind dev", cmd)
 	awaitLog(p, "admin token")

@@ -11,29 +11,27 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
 	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/cmd/node/e2e/internal/site"
 	"rescind/httpapi/dashboard"
 )
 
-// inEachWindow runs test in a wide window and in a phone's, each signed in at its own 'rescind dev'.
+var phoneWindow = window{width: 390, height: 720}
+
+// inEachWindow runs test in a wide window and in a phone's, each signed in at its own 'rescind dev'. That has two
+// nodes, which need no majority, and so never answer 503 on a busy machine.
 func inEachWindow(t *testing.T, test func(t *testing.T, b *browser)) {
 	launch.Chromium(t) // Skip before the cluster starts.
-	for name, size := range map[string]window{"wide": wideWindow, "phone": {width: 390, height: 720}} {
+	for name, size := range map[string]window{"wide": wideWindow, "phone": phoneWindow} {
 		t.Run(name, func(t *testing.T) {
-			guide := startDev(t).Log()
+			guide := startDev(t, "--nodes", "2").Log()
 			found := regexp.MustCompile(`Dashboard:  (http://\S+)/ with the admin token (\S+)`).FindStringSubmatch(guide)
 			b := newBrowser(t, found[1])
 			b.window = size
 			b.size(size, "light")
 			b.signIn(found[2])
-
-			// On a slow link, the second half of a double click comes before the answer to the first.
-			call(b, network.EmulateNetworkConditionsByRule, network.EmulateNetworkConditionsByRuleParams{
-				MatchedNetworkConditions: []*network.Conditions{{Latency: 100, DownloadThroughput: -1, UploadThroughput: -1}},
-			})
 			test(t, b)
 		})
 	}
@@ -145,6 +143,31 @@ func TestRevocationFormInABrowser(t *testing.T) {
 	})
 }
 
+func TestAFollowersFormInABrowser(t *testing.T) {
+	launch.Chromium(t) // Skip before the nodes start.
+	s := site.New(t, site.Config{Program: site.Server})
+	feed := launch.FreeAddr(t)
+	member, follower := s.AddNode("RESCIND_FOLLOW_LISTEN="+feed), s.AddNode()
+	follower.Args = []string{"--cluster.follow", feed}
+	s.Run(member)
+	s.Run(follower)
+	b := newBrowser(t, "http://"+follower.Addr())
+	b.window = phoneWindow
+	b.size(b.window, "light")
+	b.signIn(site.AdminToken)
+
+	// By default, a follower may only log out.
+	b.open("/dashboard/revoke")
+	for _, choice := range []string{"client_id", "reinstate", "suspend"} {
+		b.review(choice, "eve")
+		b.reads("form.danger", "will be refused unless follow.writes is allow")
+		b.submit("button.danger")
+		b.shows("[role=alert]", "This request has changed nothing: followers may only log out")
+		b.holds("#id", "eve")
+	}
+	b.picture("form-follower")
+}
+
 func TestPlaygroundInABrowser(t *testing.T) {
 	inEachWindow(t, func(t *testing.T, b *browser) {
 		const loginA, loginB = "#login-0 button", "#login-1 button"
@@ -154,7 +177,7 @@ func TestPlaygroundInABrowser(t *testing.T) {
 		b.open(dashboard.PlaygroundPath)
 		b.fill("#device1", "typed, not sent")
 		b.doubleClick(loginA)
-		b.shows(session(1, ".answers"), "node3 200")
+		b.shows(session(1, ".answers"), "node2 200")
 		b.submit(loginB)
 		b.shows(session(2, "h3"), "ada, typed, not sent")
 		b.picture("playground-before")
@@ -172,11 +195,11 @@ func TestPlaygroundInABrowser(t *testing.T) {
 		b.holds("#user1", "grace")
 		b.submit(loginA)
 		b.submit(session(4, "[value=logout]"))
-		b.reads(session(4, ".answers"), "node3 401 after")
+		b.reads(session(4, ".answers"), "node2 401 after")
 		b.submit(session(4, "[value=refresh]"))
 		b.reload()
 		b.shows(session(4, "[role=alert]"), "The refresh was refused, because the session had ended.")
-		b.reads(session(3, ".answers"), "node3 200")
+		b.reads(session(3, ".answers"), "node2 200")
 
 		// The page stays live, and names the cause of what it has not done itself.
 		const ban = `(async () => {

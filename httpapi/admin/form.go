@@ -44,8 +44,13 @@ func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
 func (e *Endpoints) warningsOf(action dashboard.Action, key rescind.Key) []string {
 	warnings := e.Logout.Warnings.Of(key)
 	blocks := key.Scope == rescind.ScopeKID || key.Scope == rescind.ScopeClientID || key.Scope == rescind.ScopeIss
-	if (blocks || action == dashboard.Suspend) && e.Node.Status().InMemory {
+	status := e.Node.Status()
+	if (blocks || action == dashboard.Suspend) && status.InMemory {
 		warnings = append(warnings, "The replicas keep the list only in memory, so a total restart will forget this.")
+	}
+	if (blocks || action != "") && status.Follows != nil {
+		warnings = append(warnings, "This node is a follower, so this will be refused unless follow.writes is allow at "+
+			"each parent. Otherwise use the dashboard of a member.")
 	}
 	return warnings
 }

@@ -61,7 +61,7 @@ func verdictOf(err error) (verdict, reason string) {
 		return "Accepted: 200",
 			"the token's format, signature, claims and times are valid, and this node has no revocation that covers it"
 	case http.StatusServiceUnavailable:
-		return "Cannot be checked right now: 503", reason
+		return "Cannot be checked: 503", reason
 	default:
 		return fmt.Sprint("Rejected: ", status), reason
 	}

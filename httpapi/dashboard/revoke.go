@@ -128,7 +128,7 @@ func (d *Dashboard) carryOut(r *http.Request, o Operator, sub *submission) *outc
 	// A double click cancels its first request, whose outcome the second one shows.
 	done, err := d.cfg.Revoke(r.WithContext(context.WithoutCancel(r.Context())), o.Name, sub.plan)
 	if err != nil {
-		return &outcome{failure: failureOf(err)}
+		return &outcome{failure: failureOf(sub.plan, err)}
 	}
 	return &outcome{receipt: receiptOf(sub.plan, done, d.standingOf(sub.plan), time.Now())}
 }

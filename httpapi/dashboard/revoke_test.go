@@ -3,6 +3,7 @@ package dashboard
 import (
 	"context"
 	"errors"
+	"fmt"
 	"html"
 	"net/http"
 	"net/http/httptest"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/follow"
 	"rescind/internal/nodeapi"
 )
 
@@ -217,6 +219,15 @@ func TestAFailureSaysWhatMayHaveChanged(t *testing.T) {
 			page := k.confirm(k.review(url.Values{"scope": {"suspend"}, "id": {"eve"}, "until": {"3d"}}))
 			expectPage(t, page, append(c.says, `value="eve"`, `value="3d"`, `value="suspend" checked`)...)
 		})
+	}
+}
+
+func TestAFollowerSaysWhatItsParentHasRefused(t *testing.T) {
+	refusal := follow.Outcome(fmt.Errorf("%w: no writes (follow.writes); revoke at a member", rescind.ErrUnavailable))
+	for action, says := range map[Action]string{
+		"": "in effect only at this follower", Suspend: "has changed nothing", Reinstate: "has changed nothing",
+	} {
+		expectPage(t, failureOf(Plan{Action: action}, refusal.Err()), says, "revoke at a member", "!again")
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"rescind"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
+	"rescind/internal/replica"
 )
 
 // standing says whether a user is suspended. The zero value means that this is unknown.
@@ -190,11 +191,18 @@ func resultOfRevocation(key rescind.Key, done Revoked, user standing) string {
 // refusalOf describes an error that has kept a request from reaching the node.
 func refusalOf(err error) string { return "This request has changed nothing: " + sentence(err.Error()) }
 
-// failureOf describes an error of Config.Revoke.
-func failureOf(err error) string {
-	if errors.Is(err, ErrTooMany) {
+// failureOf describes the error that Config.Revoke has returned for p.
+func failureOf(p Plan, err error) string {
+	isForbidden := strings.Contains(err.Error(), "(follow.writes)") // A parent's refusal has no other mark.
+	switch {
+	case errors.Is(err, ErrTooMany):
 		return refusalOf(errors.New("there were too many requests; wait a second, and review it again"))
+	case errors.Is(err, replica.ErrLogoutsOnly), isForbidden && p.Action != "":
+		return refusalOf(err)
+	case isForbidden: // A follower applies a revocation before it asks its parent.
+		return "This revocation is in effect only at this follower, and only until it restarts: " + sentence(err.Error())
 	}
+
 	_, detail := problem.Describe(err)
 	if problem.Of(err).Status < http.StatusInternalServerError { // A repeat would fail in the same way.
 		return "The request has failed: " + sentence(detail)
