@@ -28,7 +28,7 @@ func wantOnPage(t *testing.T, page string, parts ...string) {
 func TestTheFormPreselectsNoAction(t *testing.T) {
 	r := apitest.New(t)
 	wantOnPage(t, r.Page("GET", "/dashboard/revoke", r.SignIn(apitest.AdminToken), nil).Body.String(),
-		"! checked", "Log this user out", `<option value="" selected>as many nodes as revocations.ack`,
+		"! checked", "Log this user out", `<option value="" selected>what revocations.ack says`,
 		`<option value="`+apitest.Issuer+`">`)
 }
 

@@ -20,7 +20,6 @@ func startDashboardCluster(t *testing.T) *cluster {
 	launch.Chromium(t) // Skip before the cluster starts.
 	c := newCluster(t, 3, site.Config{Gossip: true, NATS: true})
 	c.Env = append(c.Env, "RESCIND_CLUSTER_MEMBERS=node1,node2,node3")
-	c.write("issuers.yaml", c.read("issuers.yaml")+"  audience: demo\n") // Without one, the dashboard shows a notice.
 	for i, n := range c.nodes {
 		n.Name = fmt.Sprint("node", i+1)
 	}

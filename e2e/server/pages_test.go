@@ -57,6 +57,7 @@ func (b *browser) review(choice, id string) {
 	b.t.Helper()
 	ask(b, withElement[chromedp.Void]("input[value="+choice+"]", `e.click()`))
 	b.fill("#id", id)
+	b.fill("#ack", "local") // The other choices give up sooner than a busy machine may need.
 	b.submit("main form button")
 }
 
@@ -69,6 +70,14 @@ func TestRevocationFormInABrowser(t *testing.T) {
 			b.fill("#token", raw)
 			b.submit("main form button")
 			b.shows(receipt+" h2", want)
+		}
+		expectStanding := func(want string) {
+			t.Helper()
+			b.open("/dashboard/user")
+			b.fill("#sub", user)
+			b.doubleClick("main form button")
+			b.shows(receipt+" h2", want)
+			b.holds("#sub", user)
 		}
 		expectInput := func(until string) {
 			t.Helper()
@@ -87,8 +96,10 @@ func TestRevocationFormInABrowser(t *testing.T) {
 		b.shows(receipt+" h2", "Revocation stored")
 		b.shows(receipt+" .caveat", "does not log that user out")
 		b.picture("form-name-as-jti")
+		expectStanding("Not suspended")
 
 		// A double click, a reload and Back show one receipt, and end no later login.
+		b.open("/dashboard/revoke")
 		b.review("sub", user)
 		b.doubleClick("button.danger")
 		b.shows(receipt+" p", `with the user ID "`+user+`" are rejected`)
@@ -100,6 +111,7 @@ func TestRevocationFormInABrowser(t *testing.T) {
 		}
 		expectVerdict(earlier, "Rejected: 401")
 		expectVerdict(later, "Accepted: 200")
+		expectStanding("Logged out everywhere")
 
 		// Input survives an error, a reload, Cancel and Back.
 		b.open("/dashboard/revoke")
@@ -125,8 +137,10 @@ func TestRevocationFormInABrowser(t *testing.T) {
 		}
 		b.submit("button.danger")
 		b.shows(receipt+" h2", "Suspended")
+		expectStanding("Suspended")
 
 		// The summary and the receipt know of the ban.
+		b.open("/dashboard/revoke")
 		b.review("sub", user)
 		b.shows("form.danger h2 + p", "stays suspended until")
 		b.picture("form-logout-of-banned")
@@ -204,7 +218,7 @@ func TestPlaygroundInABrowser(t *testing.T) {
 		// The page stays live, and names the cause of what it has not done itself.
 		const ban = `(async () => {
 			const post = (path, form) => fetch(path, {method: "POST", body: new URLSearchParams(form)});
-			const summary = await (await post("/dashboard/revoke", {scope: "suspend", id: "grace"})).text();
+			const summary = await (await post("/dashboard/revoke", {scope: "suspend", id: "grace", ack: "local"})).text();
 			await post("/dashboard/revoke/confirm", {plan: summary.match(/name="plan" value="(\w+)"/)[1]});
 		})(), true`
 		ask(b, chromedp.Evaluate[bool](ban))

@@ -81,7 +81,7 @@ func (v *visit) place() string           { return "session-" + strconv.Itoa(v.id
 const (
 	maxVisits = 6 // of one browser
 
-	clickTimeout    = 5 * time.Second
+	clickTimeout    = 30 * time.Second
 	playgroundEvery = 250 * time.Millisecond
 )
 
