@@ -17,7 +17,7 @@ func TestAttackCache(t *testing.T) {
 	n := newNode(atEpoch)
 	now := epoch
 	keys := must(signing.Generate())
-	trust := TrustedIssuer{Issuer: testIssuer, Algorithms: []string{"ES256"}, Keys: keys}
+	trust := TrustedIssuer{Issuer: testIssuer, AllowAnyAudience: true, Algorithms: []string{"ES256"}, Keys: keys}
 	v := newVerifier(t, n, func(c *VerifierConfig) { c.Now = func() time.Time { return now }; c.CacheTokens = 16 }, trust)
 	key := func() *signing.Key { return keys.Signer(rescind.MillisOf(epoch)) }
 	raw := must(key().Sign("JWT", jsontext.Value(payload(`"jti":"a"`))))

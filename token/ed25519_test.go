@@ -14,7 +14,7 @@ func TestBothNamesOfEd25519(t *testing.T) {
 	for _, allowed := range edwardsNames {
 		for _, ofKey := range edwardsNames {
 			keys := fmt.Appendf(nil, `{"keys":[{"kty":"OKP","crv":"Ed25519","alg":%q,"x":%q}]}`, ofKey, b64(public))
-			v := newVerifier(t, nil, nil, TrustedIssuer{Issuer: testIssuer, Algorithms: []string{allowed}, JWKS: keys})
+			v := newVerifier(t, nil, nil, jwksIssuer(keys, allowed))
 
 			for _, ofToken := range edwardsNames {
 				if _, err := v.Verify(sign(t, ofToken, private, `{"alg":"`+ofToken+`"}`, payload(""))); err != nil {

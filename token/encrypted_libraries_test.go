@@ -26,7 +26,7 @@ func encryptBare(plaintext, alg, enc string, key any, extra map[jose.HeaderKey]a
 }
 
 func unsignedIssuer(keys ...jwe.Key) TrustedIssuer {
-	return TrustedIssuer{Issuer: testIssuer, AllowUnsignedJWE: true, DecryptionKeys: keys}
+	return TrustedIssuer{Issuer: testIssuer, AllowAnyAudience: true, AllowUnsignedJWE: true, DecryptionKeys: keys}
 }
 
 func encryptClaims(claims string, extra map[jose.HeaderKey]any) string {

@@ -26,7 +26,7 @@ func TestIssuersTellWhatTheirTokensName(t *testing.T) {
 		t.Errorf("after one without a session: %+v", s)
 	}
 	issuer := hsIssuer()
-	issuer.Audience = nil
+	issuer.Audience, issuer.AllowAnyAudience = nil, true
 	if err := v.SetIssuers([]TrustedIssuer{issuer}); err != nil {
 		t.Fatal(err)
 	}

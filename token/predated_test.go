@@ -33,7 +33,7 @@ func TestPredatedIsNotCached(t *testing.T) {
 	}
 }
 
-func TestATotalRestartIsLoggedOnce(t *testing.T) {
+func TestAPredatedTokenIsLoggedOnce(t *testing.T) {
 	var log strings.Builder
 	v := newVerifier(t, nil, func(c *VerifierConfig) {
 		c.Checker, c.Logger = predating{}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
@@ -41,8 +41,8 @@ func TestATotalRestartIsLoggedOnce(t *testing.T) {
 	for range 3 {
 		v.Verify(signHS(hsHeader, payload("")))
 	}
-	if strings.Count(log.String(), "total restart") != 1 {
-		t.Errorf("want one warning of a total restart:\n%s", &log)
+	if strings.Count(log.String(), "only for a first deployment") != 1 {
+		t.Errorf("want one warning:\n%s", &log)
 	}
 }
 

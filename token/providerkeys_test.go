@@ -154,7 +154,7 @@ func TestKeysWithoutAName(t *testing.T) {
 	}
 	secrets := hsIssuer()
 	secrets.HS256MoreSecrets = [][]byte{next}
-	given := TrustedIssuer{Issuer: testIssuer, Algorithms: []string{"RS256", "ES256"}}
+	given := TrustedIssuer{Issuer: testIssuer, AllowAnyAudience: true, Algorithms: []string{"RS256", "ES256"}}
 	fromFile, fromCode := given, given
 	fromFile.JWKSFile = file
 	fromCode.PublicKeys = []crypto.PublicKey{&rs.PublicKey, &ec.PublicKey}

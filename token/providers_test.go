@@ -109,6 +109,7 @@ func TestProvidersTokens(t *testing.T) {
 			if s.issuer != nil {
 				s.issuer(&issuer)
 			}
+			issuer.AllowAnyAudience = issuer.Audience == nil
 			raw := signHS(`{"alg":"HS256","kid":"k1","typ":"JWT"}`, fmt.Sprintf(`{"iss":%q,"iat":%d,"exp":%d,%s}`,
 				testIssuer, epoch.Unix(), epoch.Add(time.Hour).Unix(), s.claims))
 			got, err := newVerifier(t, nil, nil, issuer).Verify(raw)

@@ -59,7 +59,10 @@ func remoteVerifier(t *testing.T, o *origin, log io.Writer) *Verifier {
 	t.Helper()
 	v, err := NewVerifier(t.Context(), VerifierConfig{
 		Issuers: []TrustedIssuer{
-			{Issuer: testIssuer, Algorithms: []string{"ES256"}, JWKSURL: "https://issuer.example/jwks?secret=CANARY"},
+			{
+				Issuer: testIssuer, AllowAnyAudience: true, Algorithms: []string{"ES256"},
+				JWKSURL: "https://issuer.example/jwks?secret=CANARY",
+			},
 		},
 		Checker: newNode(time.Now), HTTPClient: &http.Client{Transport: o},
 		Logger: slog.New(slog.NewTextHandler(log, nil)),

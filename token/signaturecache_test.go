@@ -272,7 +272,7 @@ func TestRememberedSignatureIsBoundToItsIssuer(t *testing.T) {
 func TestRememberedSignatureOfADroppedKey(t *testing.T) {
 	keys := must(signing.Generate())
 	v := newVerifier(t, nil, signatureCacheOnly,
-		TrustedIssuer{Issuer: testIssuer, Algorithms: []string{"ES256"}, Keys: keys})
+		TrustedIssuer{Issuer: testIssuer, AllowAnyAudience: true, Algorithms: []string{"ES256"}, Keys: keys})
 	key := keys.Signer(rescind.MillisOf(epoch))
 	raw := must(key.Sign("JWT", jsontext.Value(payload(""))))
 	must(v.Verify(raw))

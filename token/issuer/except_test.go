@@ -35,7 +35,7 @@ func TestLogoutsAfterAnException(t *testing.T) {
 func TestWithoutAuthTimeIatAloneCounts(t *testing.T) {
 	k := rescindtest.New(t)
 	trust := k.Issuer.Trust()
-	trust.AuthTime = false
+	trust.AuthTime, trust.IgnoreAuthTime = false, true
 	v, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 		Issuers: []token.TrustedIssuer{trust}, Checker: k.Node, Now: k.Clock.Now,
 	})

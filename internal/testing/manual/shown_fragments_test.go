@@ -61,6 +61,7 @@ func _(url string) error {
 var _ = guard.Config{
 	Issuer: token.TrustedIssuer{
 		Issuer:     "https://login.example", // the tokens' iss; without one, use any name and set AllowNoIss
+		Audience:   []string{"shop"},        // if the tokens have aud; otherwise they get 503
 		Algorithms: []string{"RS256"},
 		JWKSFile:   "public.pem", // PEM or a key set; or use PublicKeys, or JWKSURL
 	},
@@ -104,6 +105,7 @@ func _(ctx context.Context, g *guard.Guard, raw string, handler http.Handler, op
 	_ = token.PrefixedSubject("acme", "1")
 	_ = g.Protect(handler)
 	_ = g.Middleware(options...)
+	_ = g.Middleware(token.OutliveLogout())
 	_, _ = token.FromContext(ctx)
 	_, _ = g.Check(ctx, raw)
 	_ = tokengrpc.UnaryServerInterceptor(g.Verifier())

@@ -138,7 +138,7 @@ func TestEmbeddersLinkLittle(t *testing.T) {
 			[]string{"pebble", "rescind/cluster"}},
 		{"a replica with only a database", []string{"./guard/sqlguard"}, 11,
 			[]string{"pebble", "memberlist", "nats", "prometheus", "yaml"}}, // The application has golang-jwt already.
-		{"package sessions", []string{"./guard/sessions"}, 7, []string{"rescind/cluster", "rescind/internal/engine"}},
+		{"package sessions", []string{"./guard/sessions"}, 8, []string{"rescind/cluster", "rescind/internal/engine"}},
 		{"a follower", []string{"./follow/follower", "./token", "./guard"}, 12,
 			[]string{"pebble", "memberlist", "nats", "rescind/gossip"}},
 		{"a follower with metrics", []string{"./guard/followguard", "./guard/guardmetrics"}, 20,
