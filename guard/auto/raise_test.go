@@ -85,3 +85,16 @@ func TestAFirstDeploymentMayCorrectItsLifetime(t *testing.T) {
 	emptyUntil := "RESCIND_STORE_EMPTY_UNTIL=" + time.Now().Add(time.Hour).Format(time.RFC3339)
 	startWith(t, living(2*time.Hour), append(environ, emptyUntil)...).expect(t, long, nil)
 }
+
+func TestAScriptWithAShorterLifetimeRaisesNothing(t *testing.T) {
+	t.Parallel()
+	environ := []string{withKey, natsURL(t, "")}
+	api := startWith(t, living(2*time.Hour), environ...)
+	long := mintFor("bob", 2*time.Hour)
+	api.logOutAda(t)
+
+	script := startWith(t, living(time.Hour), environ...)
+	script.logOutAda(t)
+	api.await(t, long, nil)
+	startWith(t, living(2*time.Hour), environ...).await(t, long, nil)
+}

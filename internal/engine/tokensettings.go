@@ -30,6 +30,7 @@ const usualRollout = 15 * time.Minute
 type tokenComparer struct {
 	own      gossip.TokenSettings
 	remember bool // Config.RememberLifetime
+	inMemory bool
 	state    *nodeState
 	replica  *replica.Replica
 	writer   *writer
@@ -44,7 +45,7 @@ type tokenComparer struct {
 
 	// Only compare uses these fields.
 	secretsDiffer, lifetimesDiffer episode
-	hasBeenReady                   bool
+	readySince                     time.Duration // This is 0 until the node is ready.
 }
 
 // compare returns the differences from the live peers in v. The loop calls it before it publishes v, so a joining node
@@ -71,7 +72,7 @@ func (c *tokenComparer) compare(v *view, isReady bool) (reasons []Reason) {
 	}
 	now := rescind.MillisOf(c.state.now())
 	if !v.clockOff && (c.remember || Has(reasons, ReasonLifetimesDiffer)) {
-		former := c.formerLifetime(now)
+		former := c.formerLifetime(v.at, now)
 		c.replica.NoteLifetime(longest, now)
 		if former > 0 && shortest < longest {
 			former = max(former, shortest) // Nodes that do not remember their lifetime may have outgrown the record.
@@ -80,7 +81,9 @@ func (c *tokenComparer) compare(v *view, isReady bool) (reasons []Reason) {
 			c.raise(former, longest, now)
 		}
 	}
-	c.hasBeenReady = c.hasBeenReady || isReady
+	if isReady && c.readySince == 0 {
+		c.readySince = v.at
+	}
 	c.applyRaises()
 	if _, isDue := c.replica.DueLifetime(now); isDue {
 		signal(c.due)
@@ -90,12 +93,19 @@ func (c *tokenComparer) compare(v *view, isReady bool) (reasons []Reason) {
 	return reasons
 }
 
-// formerLifetime returns how long the list has kept revocations so far, or 0 if this node cannot know.
-func (c *tokenComparer) formerLifetime(now rescind.Millis) time.Duration {
-	if c.hasBeenReady {
+// meetsPeersWithin is how long a ready node may still be meeting the peers that were running before it.
+const meetsPeersWithin = 10 * time.Second
+
+// formerLifetime returns how long the list has kept revocations so far, or 0 if this node cannot know. A node with a
+// store may be ready before it has met its peers, and must not take their longer lifetime for a raise.
+func (c *tokenComparer) formerLifetime(at time.Duration, now rescind.Millis) time.Duration {
+	switch {
+	case c.readySince == 0:
+		return c.replica.StoredLifetime(now)
+	case c.inMemory || at-c.readySince >= meetsPeersWithin:
 		return c.replica.Retention(now)
 	}
-	return c.replica.StoredLifetime(now)
+	return 0
 }
 
 // raise writes that the list's lifetime grows; see recordfmt.Raise. The new lifetime record goes with that record, so
