@@ -384,7 +384,9 @@ followers: {enabled: true, secret: f}
 		if err := os.WriteFile(file, []byte(strings.ReplaceAll(config, "/etc/rescind/secrets", dir)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got := launch.Try(t, exec.Command(binary, "config", "check", "--config", file, "--node.name", "r-rescind-0"))
+		check := exec.Command(binary, "config", "check", "--config", file, "--node.name", "r-rescind-0")
+		check.Env = append(os.Environ(), "RESCIND_DATA_DIR=/data") // The image sets this variable.
+		got := launch.Try(t, check)
 		if got.Code != 0 {
 			t.Errorf("%s: %s\n%s", name, got.Output(), config)
 		}

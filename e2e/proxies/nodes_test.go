@@ -15,6 +15,7 @@ import (
 
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/cmd/node/e2e/internal/site"
+	"rescind/internal/testing/fixtures"
 )
 
 // atMost is how long a recipe may take to give up, whatever nodes do.
@@ -128,7 +129,10 @@ func TestRestart(t *testing.T) {
 			s := site.New(t, site.Config{
 				Program: site.Server,
 				Gossip:  true,
-				Env:     []string{"RESCIND_TOKENS_ISSUERS=" + issuers, "RESCIND_SHUTDOWN_DELAY=0s", site.ServeStale},
+				Env: []string{
+					"RESCIND_TOKENS_ISSUERS=" + issuers, "RESCIND_SHUTDOWN_DELAY=0s", site.ServeStale,
+					"RESCIND_STORE_EMPTY_UNTIL=" + fixtures.EmptyUntilText(),
+				},
 			})
 			nodes := s.Run(s.AddNodes(2)...)
 			url := p.start(t, newBackend(t).URL, [2]string{nodes[0].Addr(), nodes[1].Addr()})
