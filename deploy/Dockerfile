@@ -21,11 +21,13 @@ RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -
 # The bench, for the profile of that name in docker-compose.cluster.yml: --target bench.
 FROM build AS bench-build
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/bench ./bench
+# Some engines give a tmpfs the mode of the folder that it covers, whatever its options say.
+RUN mkdir /out/root && mkdir -m 1777 /out/root/tmp
 
 FROM scratch AS bench
 COPY --from=bench-build /out/bench /bench
 COPY --from=bench-build /out/rescind /rescind
-COPY --from=bench-build --chown=65532:65532 /out/data /tmp
+COPY --from=bench-build /out/root /
 USER 65532:65532
 ENTRYPOINT ["/bench"]
 
