@@ -119,8 +119,8 @@ func TestCallbackCountsWhileItHasAConnection(t *testing.T) {
 	})
 }
 
-// echo returns a lookup whose only turn is taken. Its query takes a second, and finds each key.
-func echo(t *testing.T, queries *int) *lookup[string] {
+// echo returns a batcher whose only turn is taken. Its query takes a second, and finds each key.
+func echo(t *testing.T, queries *int) *batcher[string] {
 	query := func(ctx context.Context, keys []string) (map[string][]string, error) {
 		*queries++
 		time.Sleep(time.Second)
@@ -130,7 +130,7 @@ func echo(t *testing.T, queries *int) *lookup[string] {
 		}
 		return byKey, ctx.Err()
 	}
-	return &lookup[string]{queue: occupiedQueue(t), query: query}
+	return &batcher[string]{queue: occupiedQueue(t), query: query}
 }
 
 func TestWaitingCallsShareAQuery(t *testing.T) {
@@ -142,7 +142,7 @@ func TestWaitingCallsShareAQuery(t *testing.T) {
 			for i := range 2*maxKeys + 1 {
 				calls.Go(func() {
 					key := fmt.Sprint(i)
-					if found, err := l.read(mark(t.Context()), key); err != nil || fmt.Sprint(found) != "["+key+"]" {
+					if found, err := l.do(mark(t.Context()), key); err != nil || fmt.Sprint(found) != "["+key+"]" {
 						t.Errorf("the call for %s has got %v and %v", key, found, err)
 					}
 				})
@@ -155,6 +155,31 @@ func TestWaitingCallsShareAQuery(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAQueryHasAtMostMaxKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		queries := 0
+		l := echo(t, &queries)
+		var calls sync.WaitGroup
+		for i := range 5 {
+			calls.Go(func() {
+				var keys []string
+				for k := range maxKeys/3 + 1 {
+					keys = append(keys, fmt.Sprint(i, "-", k))
+				}
+				if found, err := l.do(t.Context(), keys...); err != nil || fmt.Sprint(found) != fmt.Sprint(keys) {
+					t.Errorf("call %d has got %v and %v", i, found, err)
+				}
+			})
+		}
+		synctest.Wait()
+		l.queue.leave()
+		calls.Wait()
+		if queries != 3 {
+			t.Errorf("the calls have made %d queries, want 3, because only two calls fit into one", queries)
+		}
+	})
 }
 
 func TestCallThatGivesUpFailsNoOtherOfItsQuery(t *testing.T) {
@@ -175,7 +200,7 @@ func TestCallThatGivesUpFailsNoOtherOfItsQuery(t *testing.T) {
 			calls.Go(func() {
 				ctx, cancel := context.WithTimeout(t.Context(), c.patience)
 				defer cancel()
-				if _, err := l.read(ctx, c.name); err != c.want {
+				if _, err := l.do(ctx, c.name); err != c.want {
 					t.Errorf("the call that %s has got %v, want %v", c.name, err, c.want)
 				}
 			})

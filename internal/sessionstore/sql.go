@@ -29,17 +29,19 @@ type database struct {
 	list string // This name separates the sessions of applications that share the table.
 
 	queue        *queue
-	byID, byUser *lookup[Row]
-	tallies      *lookup[Tally]
+	byID, byUser *batcher[Row]
+	tallies      *batcher[Tally]
+	deletions    *batcher[struct{}]
 }
 
 // NewSQL returns the Store of a list in db. It does not use the database. Each method creates a missing table.
 func NewSQL(db *sql.DB, list string) Store {
 	d := &database{pool: sqldb.New(db), list: list, queue: &queue{stats: statsOf(db)}}
 	d.pool.HandOverWhile(d.queue.isBusy)
-	d.byID = &lookup[Row]{queue: d.queue, query: d.rowsBy(selectByID, func(row Row) string { return row.ID })}
-	d.byUser = &lookup[Row]{queue: d.queue, query: d.rowsBy(selectOfUser, func(row Row) string { return row.User })}
-	d.tallies = &lookup[Tally]{queue: d.queue, query: d.queryTallies}
+	d.byID = &batcher[Row]{queue: d.queue, query: d.rowsBy(selectByID, func(row Row) string { return row.ID })}
+	d.byUser = &batcher[Row]{queue: d.queue, query: d.rowsBy(selectOfUser, func(row Row) string { return row.User })}
+	d.tallies = &batcher[Tally]{queue: d.queue, query: d.queryTallies}
+	d.deletions = &batcher[struct{}]{queue: d.queue, query: d.deleteAll}
 	return d
 }
 
@@ -56,7 +58,7 @@ func statsOf(db *sql.DB) func() sql.DBStats {
 	}
 }
 
-// rowsBy returns the query of a lookup of rows.
+// rowsBy returns the query of a batcher that reads rows.
 func (d *database) rowsBy(statement sqldb.SQL, keyOf func(Row) string) sharedQuery[Row] {
 	return func(ctx context.Context, keys []string) (map[string][]Row, error) {
 		rows, err := d.query(ctx, statement, d.list, listOf(keys))
@@ -111,7 +113,7 @@ func (d *database) Get(ctx context.Context, id string) (Row, bool, error) {
 	var rows []Row
 	var err error
 	if callOf(ctx).isLogout {
-		rows, err = d.byID.read(ctx, id)
+		rows, err = d.byID.do(ctx, id)
 	} else {
 		rows, err = d.GetAll(ctx, []string{id})
 	}
@@ -137,7 +139,7 @@ func (d *database) GetAll(ctx context.Context, ids []string) (all []Row, _ error
 
 // OfUser sorts the rows itself, which takes a fraction of the time that MySQL needs for such wide rows.
 func (d *database) OfUser(ctx context.Context, user string) ([]Row, error) {
-	rows, err := d.byUser.read(ctx, user)
+	rows, err := d.byUser.do(ctx, user)
 	slices.SortFunc(rows, NewestFirst)
 	return rows, err
 }
@@ -157,7 +159,7 @@ func (d *database) IDsOf(ctx context.Context, user string) (ids []string, err er
 }
 
 func (d *database) TallyOf(ctx context.Context, user string) (Tally, error) {
-	tallies, err := d.tallies.read(ctx, user)
+	tallies, err := d.tallies.do(ctx, user)
 	if len(tallies) == 0 {
 		return Tally{}, err
 	}
@@ -187,21 +189,29 @@ func (d *database) Rotate(ctx context.Context, from []byte, next Row) (bool, err
 }
 
 func (d *database) Close(ctx context.Context, ids []string) error {
-	return d.change(ctx, closeRows, ids)
-}
-
-func (d *database) Delete(ctx context.Context, ids []string) error {
-	return d.change(ctx, deleteRows, ids)
-}
-
-// change runs a statement of changeRows for all ids, in chunks.
-func (d *database) change(ctx context.Context, statement sqldb.SQL, ids []string) error {
 	for chunk := range slices.Chunk(ids, maxKeys) {
-		if _, err := d.exec(ctx, chunk, statement, d.list, listOf(chunk)); err != nil {
+		if _, err := d.exec(ctx, chunk, closeRows, d.list, listOf(chunk)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (d *database) Delete(ctx context.Context, ids []string) error {
+	for chunk := range slices.Chunk(ids, maxKeys) {
+		if _, err := d.deletions.do(ctx, chunk...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteAll is the query of d.deletions, and has no results.
+func (d *database) deleteAll(ctx context.Context, ids []string) (map[string][]struct{}, error) {
+	return nil, d.use(ctx, func() error {
+		_, err := d.pool.ExecOnRows(ctx, ids, deleteRows, d.list, listOf(ids))
+		return err
+	})
 }
 
 func listOf(keys []string) (list sqldb.List) {
