@@ -5,11 +5,11 @@ import (
 	"log/slog"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/problem"
 	"rescind/internal/telemetry"
 )
 
@@ -158,7 +158,7 @@ func (o *outbox) refused(p *pendingWrite, err error, now time.Duration) {
 	}
 	o.markOverdue(p)
 	o.refusal = err.Error()
-	o.setForbidden(p, forbidsWrites(err))
+	o.setForbidden(p, problem.IsForbiddenWrite(err))
 	o.noteIfDrained()
 
 	next := "will be sent again"
@@ -170,10 +170,6 @@ func (o *outbox) refused(p *pendingWrite, err error, now time.Duration) {
 			"error", err, "pending", o.overdue)
 	}
 }
-
-// forbidsWrites reports whether err comes from a parent whose follow.writes forbids the write. That refusal has no code
-// of its own, but every release names the setting in this way.
-func forbidsWrites(err error) bool { return strings.Contains(err.Error(), "(follow.writes)") }
 
 func (o *outbox) setForbidden(p *pendingWrite, isForbidden bool) {
 	if p.isForbidden {

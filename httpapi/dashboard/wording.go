@@ -193,7 +193,7 @@ func refusalOf(err error) string { return "This request has changed nothing: " +
 
 // failureOf describes the error that Config.Revoke has returned for p.
 func failureOf(p Plan, err error) string {
-	isForbidden := strings.Contains(err.Error(), "(follow.writes)") // A parent's refusal has no other mark.
+	isForbidden := problem.IsForbiddenWrite(err)
 	switch {
 	case errors.Is(err, ErrTooMany):
 		return refusalOf(errors.New("there were too many requests; wait a second, and review it again"))
