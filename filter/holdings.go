@@ -56,14 +56,16 @@ func (s *Set) Holdings(now rescind.Millis, maxLifetime time.Duration) map[uint32
 	h := &s.holdings
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if age := now - h.lastAt; age >= 0 && age < rescind.Millis(h.lastLen/recordsPerMilli) {
+	hasGrown := s.Len() > h.lastLen+h.lastLen/128 // A result from the middle of a start must not outlive it.
+	if age := now - h.lastAt; age >= 0 && age < rescind.Millis(h.lastLen/recordsPerMilli) && !hasGrown {
 		return h.last
 	}
+	length := s.Len()
 	found := make(map[uint32]*rescind.Holding)
 	for shard := range uint64(numShards) {
 		s.addHoldings(found, shard, now, maxLifetime)
 	}
-	h.last, h.lastAt, h.lastLen = make(map[uint32]rescind.Holding, len(found)), now, s.Len()
+	h.last, h.lastAt, h.lastLen = make(map[uint32]rescind.Holding, len(found)), now, length
 	for issuer, held := range found {
 		h.last[issuer] = *held
 	}
@@ -80,7 +82,7 @@ func (s *Set) addHoldings(
 	for r := range v.all(shard) {
 		if recordfmt.IsDecision(r) { // A decision is kept long after the last token that it refuses has expired.
 			d := v.decision(recordfmt.DecisionOf(r).Subject)
-			r.Digest, r.ExpiresAt = d.Subject, d.End.Add(maxLifetime)
+			r = rescind.Record{Digest: d.Subject, IssuedBefore: d.End, ExpiresAt: d.End.Add(maxLifetime)}
 		}
 		if r.ExpiresAt < now || recordfmt.IsLegacy(r) {
 			continue
@@ -95,6 +97,14 @@ func (s *Set) addHoldings(
 		}
 		held.Records++
 		held.Scopes |= 1 << r.Digest.Scope()
+		switch r.Digest.Scope() {
+		case rescind.ScopeJTI, rescind.ScopeSID:
+			held.Until = max(held.Until, r.ExpiresAt)
+		case rescind.ScopeIss:
+			held.Issuer = r
+		default:
+			held.Cutoff = max(held.Cutoff, r.IssuedBefore)
+		}
 		if len(held.Sample) < maxSample {
 			held.Sample = append(held.Sample, r.Digest)
 		}

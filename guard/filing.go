@@ -6,7 +6,6 @@ package guard
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"rescind/internal/hooks"
 	"rescind/internal/issuertext"
@@ -45,7 +44,7 @@ func (g *Guard) filingByName() (issuertext.Filing, error) {
 	}
 
 	facts := g.factsByName()
-	table, err := g.readSettings(facts.HasSeenToken)
+	table, err := g.recorded.Read(facts.HasSeenToken)
 	if err != nil {
 		return issuertext.Filing{}, err
 	}
@@ -82,7 +81,7 @@ func (g *Guard) readersOf(iss string, isVouched bool) ([]token.TrustedIssuer, er
 // namesForAdmin implements hooks.Recorded.NamesOf.
 func (g *Guard) namesForAdmin(issuer string) hooks.Names {
 	facts := g.factsByName()
-	table, err := g.readSettings(facts.HasSeenToken)
+	table, err := g.recorded.Read(facts.HasSeenToken)
 	switch {
 	case err != nil:
 		return issuertext.Unread()
@@ -90,17 +89,4 @@ func (g *Guard) namesForAdmin(issuer string) hooks.Names {
 		return table.NamesOf(issuer)
 	}
 	return issuertext.FileForAdmin(facts, table)
-}
-
-// readSettings reads rescind_settings. It warns once if the guard's application may go by two names.
-func (g *Guard) readSettings(hasSeenToken bool) (issuertext.Table, error) {
-	table, err := g.recorded.Read(hasSeenToken)
-	if rivals := table.RivalsOf(g.issuer.Get().Issuer); len(rivals) > 0 {
-		g.mismatches.warn(fmt.Sprintf("the issuer names %q and %q may share a secret, and a ban under one may not apply "+
-			"under the other. If they are one application, set the same guard.Config.Issuer.Issuer in all of its "+
-			"programs, keep any name that its API has had in IssuerAliases, and then delete the row of the unused name in "+
-			"rescind_settings. Otherwise give each a name",
-			g.issuer.Get().Issuer, rivals[0]))
-	}
-	return table, err
 }

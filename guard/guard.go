@@ -88,6 +88,12 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	const ownsMember = false
+	g.requireNames(cfg, ownsMember)
+	if err := g.checkNames(); err != nil {
+		return nil, errors.Join(err, g.Close())
+	}
 	host.Of(g).Go(g.verifier.WatchNames)
 	return g, nil
 }
@@ -252,7 +258,8 @@ func (g *Guard) check(
 func (g *Guard) Ready(w http.ResponseWriter, _ *http.Request) {
 	keys := g.status().Keys
 	lacksKeys := keys.URL != "" && keys.Keys == 0
-	if g.closed.Load() || lacksKeys || g.node.Check(rescind.Token{}) == rescind.Unknown {
+	isLoading := g.node.Check(rescind.Token{}) == rescind.Unknown
+	if g.closed.Load() || lacksKeys || isLoading || hooks.Of(g.verifier).CheckNames() != nil {
 		problem.WriteToUser(w, problem.ErrNotReady, realm)
 		return
 	}

@@ -73,9 +73,9 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	}
 
 	if records {
-		g.recordSettings(ctx, recorder, cfg)
+		g.offerSettings(ctx, recorder, cfg)
 	}
-	host.Of(g).Go(g.verifier.WatchNames) // Any earlier, it would warn of settings that are yet to be inherited.
+	g.requireNames(cfg, !isFollower)
 	if err := b.Serve(ctx, g.verifier, g.issuer.Get().Issuer); err != nil {
 		return nil, errors.Join(err, g.Close())
 	}
@@ -84,6 +84,14 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	if err := checkLifetime(ownLifetime, node); err != nil {
 		return nil, errors.Join(err, g.Close())
 	}
+	if err := g.checkNames(); err != nil {
+		return nil, errors.Join(err, g.Close())
+	}
+
+	if records {
+		g.recordSettings(ctx, recorder, cfg)
+	}
+	host.Of(g).Go(g.verifier.WatchNames)
 	return g, nil
 }
 

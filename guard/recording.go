@@ -33,10 +33,11 @@ func (c Config) entry(issuer token.TrustedIssuer) issuertext.Entry {
 	return issuertext.Entry{TrustedIssuer: issuer, IsOwn: isOwn}
 }
 
-// recordSettings gives the recorder the guard's settings. With a database, it does so again at the first token, and
-// makes the guard file its logouts by the recorded settings.
-func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, cfg Config) {
+// offerSettings gives the recorder the guard's settings, for its followers or its parent. With a database, it makes the
+// guard file its logouts by the recorded settings.
+func (g *Guard) offerSettings(ctx context.Context, recorder settingsRecorder, cfg Config) {
 	entry := cfg.entry(*g.issuer.Get())
+	entry.Standing = issuerrow.Unchecked
 	recorder.RecordSettings(ctx, g.verifier, entry)
 
 	keeper, mayKeep := recorder.(settingsKeeper)
@@ -49,6 +50,12 @@ func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, c
 		NamesOf:  g.namesForAdmin,
 		Harmless: g.harmlessNames,
 	})
+}
+
+// recordSettings keeps the guard's settings in its database, now and again at the first token.
+func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, cfg Config) {
+	entry := cfg.entry(*g.issuer.Get())
+	recorder.RecordSettings(ctx, g.verifier, entry)
 	host.Of(g).Go(func(ctx context.Context) { g.recordAfterFirstToken(ctx, recorder, entry) })
 }
 
@@ -85,9 +92,6 @@ func (g *Guard) recordAfterFirstToken(ctx context.Context, recorder settingsReco
 
 	entry.Standing = issuerrow.Active
 	recorder.RecordSettings(ctx, g.verifier, entry)
-	if ctx.Err() == nil {
-		_, _ = g.readSettings(true) // The read is only for its warning.
-	}
 }
 
 // isGuest reports whether the guard's first token was that of a named application, which this program merely assists. A

@@ -6,6 +6,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/httpapi/wire"
+	"rescind/internal/hooks"
 	"rescind/internal/nodeapi"
 	"rescind/internal/problem"
 	"rescind/internal/replica"
@@ -88,6 +89,9 @@ func (a *API) readiness(st cluster.Status) readiness {
 	if a.lacksAllKeys() {
 		ready.fail("this node can verify no token, because it has not fetched the keys of any issuer; if this " +
 			"persists, see the log and check that the node can reach the issuers")
+	}
+	if st.Ready && hooks.Of(a.cfg.Verifier).CheckNames() != nil {
+		ready.fail("the issuers have not passed their comparison with the stored revocations; see the log")
 	}
 	if a.draining.Load() {
 		ready.fail("draining")

@@ -1,6 +1,7 @@
 package token
 
-// This file finds stored revocations that the current settings do not look up.
+// This file finds stored revocations that the current settings do not look up. revival.go refuses such settings at a
+// start, so the problems here concern the records that other programs store later, and the dating of tokens.
 //
 // A record holds only a digest, so a node cannot tell which claim a subject came from. It therefore stores a marker
 // beside its revocations: a record that refuses no token, and whose ID is the value of a setting. Markers reach every
@@ -100,12 +101,15 @@ type marker struct {
 	setting namingSetting
 }
 
+func (s namingSetting) markerKey(issuer, value string) rescind.Key {
+	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: names.Beside(issuer, s.name), ID: names.MarkerID(value)}
+}
+
 // markers returns the markers of the current settings of t, for revocations under one of its names.
 func (t *trusted) markers(issuer string) (all []marker) {
 	for _, s := range namingSettings {
 		for _, value := range s.values(t) {
-			key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: names.Beside(issuer, s.name), ID: names.MarkerID(value)}
-			all = append(all, marker{key, s})
+			all = append(all, marker{Key: s.markerKey(issuer, value), setting: s})
 		}
 	}
 	return all
@@ -131,42 +135,6 @@ func (v *Verifier) markersFor(t *trusted, r rescind.Revocation) (due []rescind.R
 		}
 	}
 	return due
-}
-
-// pastNames is what a Verifier remembers of its earlier settings. It covers the revocations that have no marker yet.
-type pastNames struct {
-	issuers []string                  // the latest names that entries have lost, for messages
-	markers map[rescind.Key]time.Time // until when revocations depend on each of these markers
-}
-
-const maxPastIssuers = 16
-
-// retire returns the pastNames of next, which replaces old.
-func (v *Verifier) retire(old, next *trust) pastNames {
-	now := v.config.Now()
-	past := pastNames{slices.Clone(old.past.issuers), map[rescind.Key]time.Time{}}
-	maps.Copy(past.markers, old.past.markers)
-	maps.DeleteFunc(past.markers, func(_ rescind.Key, until time.Time) bool { return until.Before(now) })
-	problems := v.NamingProblems()
-	for _, t := range old.issuers {
-		for _, issuer := range t.issuerNames {
-			if next.names.exact[issuer.name] == nil && !slices.Contains(past.issuers, issuer.name) {
-				past.issuers = append(past.issuers, issuer.name)
-			}
-		}
-		var kept []marker
-		if heir := next.names.exact[t.Issuer]; heir != nil {
-			kept = heir.markers(t.Issuer)
-		}
-		for _, m := range t.ownMarkers {
-			isKept := slices.ContainsFunc(kept, func(k marker) bool { return k.Key == m.Key })
-			if !isKept && m.setting.affects(t, t.heldScopes()) && !isReported(problems, t, m.setting) {
-				past.markers[m.Key] = now.Add(v.clusterLifetime())
-			}
-		}
-	}
-	past.issuers = past.issuers[max(0, len(past.issuers)-maxPastIssuers):]
-	return past
 }
 
 // isReported reports whether problems has a change of s for t. The held revocations then depend on the earlier value.
@@ -206,7 +174,7 @@ type NamingProblem struct {
 func (v *Verifier) NamingProblems() (found []NamingProblem) {
 	trust := v.trust.Load()
 	node := v.node.Holdings
-	if node == nil || len(trust.issuers) == 0 {
+	if node == nil || len(trust.issuers) == 0 || !v.hasPassedNames() {
 		return nil
 	}
 	if v.node.Following != nil && !v.node.KnowsTime() {
@@ -237,9 +205,8 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 		claim(issuer)
 	}
 	harmless := v.harmlessNames()
-	for _, issuer := range slices.Concat(trust.past.issuers, []string{recordfmt.GuardIssuer}, harmless) {
-		isLost := slices.Contains(trust.past.issuers, issuer) || !slices.Contains(harmless, issuer)
-		if claim(issuer).Records > 0 && isLost {
+	for _, issuer := range slices.Concat([]string{recordfmt.GuardIssuer}, harmless) {
+		if claim(issuer).Records > 0 && !slices.Contains(harmless, issuer) {
 			found = append(found, lostIssuer(issuer))
 		}
 		claim(names.Beside(issuer, standIn))
@@ -271,20 +238,19 @@ func (v *Verifier) hadOtherValue(
 	if s.scope == anyScope && len(trust.issuers) == 1 {
 		return false
 	}
-	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: names.Beside(issuer, s.name)}
+
+	values := slices.Clone(s.values(t))
+	switch {
+	case s.name == "issuer-aliases": // An alias may have become the entry's name.
+		values = append(values, t.Issuer)
+	case s.namesHolder():
+		values = s.valuesLookedUp(t)
+	}
+
 	stored := slices.Clone(markers.Sample)
-	for past, until := range trust.past.markers {
-		if past.Issuer == key.Issuer && until.After(v.config.Now()) {
-			stored = append(stored, t.holdings.Digest(past))
-		}
-	}
-	values := s.values(t)
-	if s.name == "issuer-aliases" { // An alias may have become the entry's name.
-		values = append(slices.Clip(values), t.Issuer)
-	}
 	for _, value := range values {
-		key.ID = names.MarkerID(value)
-		stored = slices.DeleteFunc(stored, func(d rescind.Digest) bool { return d == t.holdings.Digest(key) })
+		own := t.holdings.Digest(s.markerKey(issuer, value))
+		stored = slices.DeleteFunc(stored, func(d rescind.Digest) bool { return d == own })
 	}
 	return len(stored) > 0
 }
@@ -311,7 +277,7 @@ func lostIssuer(issuer string) NamingProblem {
 	p := NamingProblem{
 		Issuer: issuer,
 		What:   fmt.Sprintf("This node holds revocations for the issuer %q, and no entry has that name.", issuer),
-		Do: "If an entry was renamed, or another node knows it by another name, add that name to its issuer-aliases " +
+		Do: "If another node knows one of this node's issuers by that name, add the name to its issuer-aliases " +
 			"(in Go, TrustedIssuer.IssuerAliases). Never add the name of a second issuer, because a ban of its user would " +
 			"hit this issuer's user with the same ID. No action is needed if this node accepts no tokens of that issuer.",
 	}
@@ -342,6 +308,7 @@ func (v *Verifier) WatchNames(ctx context.Context) {
 		}
 		if logged = problems; wait == watchNamesEvery {
 			v.renewMarkers(ctx, problems)
+			v.renewLinks(ctx)
 		}
 		select {
 		case <-ctx.Done():

@@ -15,14 +15,12 @@ func TestCopiesUnderAHarmlessNameAreNoProblem(t *testing.T) {
 	for name, c := range map[string]struct {
 		storedUnder string
 		harmless    []string
-		isRenamed   bool // The verifier itself has had the name.
 		problems    int
 	}{
 		"the default name":  {storedUnder: "app", problems: 1},
 		"a script's copies": {storedUnder: "app", harmless: []string{"app"}},
 		"another name":      {storedUnder: "blog", harmless: []string{"app"}, problems: 1},
 		"a harmless name":   {storedUnder: "blog", harmless: []string{"blog"}},
-		"a lost name":       {storedUnder: "app", harmless: []string{"app"}, isRenamed: true, problems: 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			node := rescindtest.NewNode(time.Now)
@@ -31,17 +29,8 @@ func TestCopiesUnderAHarmlessNameAreNoProblem(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			shop := token.TrustedIssuer{Issuer: "shop"}
-			first := shop
-			if c.isRenamed {
-				first.Issuer = c.storedUnder
-			}
-			s := startService(t, node, first)
+			s := startService(t, node, token.TrustedIssuer{Issuer: "shop"})
 			hooks.Of(s.Verifier).Recorded.Store(&hooks.Recorded{Harmless: func() []string { return c.harmless }})
-			if err := s.SetIssuers(withSecret(shop)); err != nil {
-				t.Fatal(err)
-			}
-
 			if problems := s.NamingProblems(); len(problems) != c.problems {
 				t.Errorf("%s: the problems are %v", name, problems)
 			}

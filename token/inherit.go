@@ -15,6 +15,7 @@ func (v *Verifier) inherit(complete func(TrustedIssuer) TrustedIssuer) {
 	}
 
 	v.complete = complete
+	v.naming.inherits.Store(true)
 	old := v.trust.Load()
 	next := v.withInheritedLocked(old, old)
 	v.trust.Store(next)
@@ -31,7 +32,6 @@ func (v *Verifier) withInheritedLocked(configured, old *trust) *trust {
 		issuers:    make(map[string]*trusted),
 		names:      issuerNames{exact: make(map[string]*trusted)},
 		decryption: configured.decryption,
-		past:       configured.past,
 	}
 	for name, entry := range configured.issuers {
 		t := entry.withSettings(v.complete(entry.own))

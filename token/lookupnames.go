@@ -16,7 +16,7 @@ import (
 // nameSet holds every name under which a token may have been revoked: its names under the current settings, and the
 // names that it would have without one of the issuer's aliases, its prefix claim or a renamed claim. A revocation under
 // any of these names refuses the token, so adding a setting makes no revoked token valid again.
-// changedsettings.go reports the changes of settings that can do so.
+// revival.go refuses the changes of settings that would.
 //
 // Each identifier counts under each issuer name. The set does not change once it is built.
 type nameSet struct {
@@ -271,7 +271,7 @@ const droppedPrefixClaim = "prv"
 // companions returns the revocations to store before r, a resolved revocation of t that has its cutoff. Unlike
 // Verified.Companions, they do not depend on a token.
 func (v *Verifier) companions(t *trusted, r rescind.Revocation) []rescind.Revocation {
-	before := v.markersFor(t, r)
+	before := append(v.linksFor(t, r), v.markersFor(t, r)...)
 	if r.Scope == rescind.ScopeJTI && !r.IssuedBefore.IsZero() && t.Keys == nil && r.Key.Validate() == nil &&
 		!strings.HasPrefix(r.ID, rescind.DerivedIDPrefix) {
 		before = append(before, datedCopy(r))

@@ -258,15 +258,13 @@ func tryChange(t *testing.T, seed uint64) {
 		fail("there is a problem without a change", c.actor, problems)
 	}
 
-	if !restart {
-		if err := s.SetIssuers(withSecret(change.entries...)); err != nil {
-			t.Fatal(err)
-		}
-	} else {
-		if len(change.entries) > 1 && change.entries[1].AllowNoIss { // A sole entry gets that marker from WatchNames.
-			s.watchFor(t, 2*time.Minute)
-		}
+	if len(change.entries) > 1 && change.entries[1].AllowNoIss { // A sole entry gets that marker from WatchNames.
+		s.watchFor(t, 2*time.Minute)
+	}
+	if restart {
 		s = startService(t, node, change.entries...)
+	} else if err := s.SetIssuers(withSecret(change.entries...)); err != nil {
+		t.Fatal(err)
 	}
 	problems := s.NamingProblems()
 	for _, p := range problems {

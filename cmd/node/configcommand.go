@@ -30,7 +30,7 @@ func configCommand() *cobra.Command {
 	changed := print.Flags().Bool("changed", false, "print only the settings that differ from their defaults")
 	asJSON := print.Flags().Bool("json", false, "print JSON")
 	return group("config", "Check or print the settings for 'rescind serve'",
-		withSettings(check, func(_ context.Context, e client.Env) error { return checkConfig(e, *embedded) }),
+		withSettings(check, func(ctx context.Context, e client.Env) error { return checkConfig(ctx, e, *embedded) }),
 		withSettings(print, func(_ context.Context, e client.Env) error {
 			loader := serveLoader(e)
 			loader.StartsNode = false
@@ -49,9 +49,9 @@ func configCommand() *cobra.Command {
 }
 
 // checkConfig checks the settings of 'rescind serve', or those of an embedded replica.
-func checkConfig(e client.Env, embedded bool) error {
+func checkConfig(ctx context.Context, e client.Env, embedded bool) error {
 	if !embedded && !describesReplica(e) {
-		return checkServe(e)
+		return checkServe(ctx, e)
 	}
 	cfg, hint, err := loadReplica(e)
 	if err == nil {
@@ -118,7 +118,7 @@ func describesReplica(e client.Env) bool {
 	return err == nil
 }
 
-func checkServe(e client.Env) error {
+func checkServe(ctx context.Context, e client.Env) error {
 	cfg, err := usableConfig(serveLoader(e))
 	if err != nil {
 		return err
@@ -130,7 +130,15 @@ func checkServe(e client.Env) error {
 	for _, warning := range server.Warnings(cfg) {
 		fmt.Fprintln(e.Stderr, "rescind: warning: "+client.Sanitize(warning))
 	}
-	fmt.Fprintln(e.Stderr, "rescind: the settings are good")
+
+	switch err := server.CheckStored(ctx, cfg); {
+	case errors.Is(err, server.ErrNotCompared):
+		fmt.Fprintln(e.Stderr, "rescind: "+client.Sanitize(err.Error()))
+	case err != nil:
+		return &client.ExitError{Code: client.ExitUsage, Err: err}
+	default:
+		fmt.Fprintln(e.Stderr, "rescind: the settings are good")
+	}
 	return nil
 }
 

@@ -59,7 +59,9 @@ func (d *databaseBackend) recordSettings(ctx context.Context, settings IssuerSet
 		Fingerprints: d.cfg.fingerprints(),
 		Standing:     settings.Standing,
 	}
-	if feed.enabled() {
+	if own.Standing == issuerrow.Unchecked {
+		own.Claims = nil
+	} else if feed.enabled() {
 		own.Standing = max(own.Standing, issuerrow.Active)
 		own.HasFollower = func() bool { return len(feed.stats().Followers) > 0 }
 	}

@@ -60,6 +60,13 @@ type Verifier[Places, Verified, Issuer any] struct {
 	// record first, because later tokens may differ.
 	CheckMatch func(key rescind.Key) error
 
+	// RequireNames makes the verifier refuse the issuers that would revive a stored revocation. It then accepts no token
+	// before CheckNames has passed, and SetIssuers fails for such issuers.
+	RequireNames func(NameRules)
+
+	// CheckNames compares the issuers with the list, once. Its error matches token.ErrNotReady if the caller may retry.
+	CheckNames func() error
+
 	// OthersHaveKeys means that other code verifies the tokens, with keys that the verifier does not know.
 	OthersHaveKeys bool
 

@@ -1,5 +1,7 @@
 package hooks
 
+import "context"
+
 // Recorded is what a node knows of the other programs on its list: a member from rescind_settings, and a follower from
 // its parent. Both functions are safe for concurrent use.
 type Recorded struct {
@@ -31,4 +33,32 @@ type Neighbour struct {
 	// IsRival means that programs with this name have checked tokens, may have the same secret, and may miss a suspension
 	// under the request's name.
 	IsRival bool
+}
+
+// NameRules make a verifier refuse the settings that would revive a stored revocation.
+type NameRules struct {
+	// Recall returns what the application's database says about the verifier's only issuer. It may read that database.
+	// It is nil except at a guard that owns a member.
+	Recall func() Past
+
+	// RowsIdentify means that the database relates the issuer's name to its secret, so the list need not.
+	RowsIdentify bool
+
+	// KeyName stands for the issuer's keys, if only the application has them.
+	KeyName string
+
+	// OnPass, unless nil, is called once when the issuers have passed, before the first token is accepted.
+	OnPass func(context.Context)
+
+	// OnlyReads keeps the comparison from storing anything.
+	OnlyReads bool
+}
+
+// Past is what a guard knows of its issuer's earlier names.
+type Past struct {
+	Former []string // These names were the application's.
+	Likely []string // These were too, unless the list has records under the present name.
+
+	IsEstablished bool // The application has checked tokens under its present name.
+	IsHelper      bool // The guard has no name, and assists an application that has one.
 }

@@ -6,6 +6,10 @@ import "slices"
 // overwrite more; see [Next]. The standing never falls while the member runs.
 type Standing int
 
+// Unchecked is the standing of a member that has yet to compare its settings with the list. It writes no row, because
+// the row of a start that fails would make the next attempt look established.
+const Unchecked Standing = -1
+
 const (
 	Untried Standing = iota // The member is a guard that has seen no token, and does not listen for followers.
 	Guest                   // The member has neither a name nor Protect, and its first token was a named application's.

@@ -50,7 +50,7 @@ type Filing struct {
 }
 
 // File decides how a logout is filed. An error means that the logout may end nothing, or would reach another
-// application, and names the setting. The manual's page on bans has the same rules as a table.
+// application, and names the setting.
 func File(l Logout, table Table) (Filing, error) {
 	choose := l.targetsOfNamed
 	if IsUnnamed(l.Own) {
@@ -100,10 +100,7 @@ func (l Logout) targetsOfUnnamed(table Table) (Table, error) {
 }
 
 // acceptedRows is for a guard without a name. It returns the rows of the named applications whose tokens the logout
-// should end. It serves two rules of "Programs whose settings differ", in docs/reference/revocation-rules.md:
-//
-//   - The method of an unnamed guard also stores under the named application that shares its secret.
-//   - If that guard logs out a token, or has an Audience, the token's iss chooses the application instead.
+// should end: those that share its secret, or that accept the iss of its token.
 func (l Logout) acceptedRows(table Table) Table {
 	acceptsToken := func(row recorded) bool { return l.HasSeenToken && row.mayAccept(l.Iss) }
 	named := table.where(recorded.isNamed)
@@ -220,8 +217,7 @@ func (l Logout) errMayMiss(cause string, rows Table) error {
 	return &problem.Error{
 		Kind: problem.Unstored,
 		Detail: fmt.Sprintf("the logout is stored under the issuer %q, and may end no token, because %s: %q; set "+
-			"guard.Config.Issuer.Issuer to the application's value; or first add the API's former names to its "+
-			"IssuerAliases, and then delete the rows of unused names in rescind_settings",
+			"guard.Config.Issuer.Issuer to the application's value, or delete the rows of unused names in rescind_settings",
 			l.Own.Issuer, cause, rows.names()),
 	}
 }

@@ -49,20 +49,6 @@ func (t Table) Neighbours(issuer string) (all []hooks.Neighbour) {
 	return all
 }
 
-// RivalsOf returns the names that compete with issuer, if issuer or those names are the default name, and programs on
-// both sides have checked tokens.
-func (t Table) RivalsOf(issuer string) (names []string) {
-	if own, isRecorded := t.find(issuer); !isRecorded || !own.isProven() {
-		return nil
-	}
-	for _, neighbour := range t.Neighbours(issuer) {
-		if neighbour.MayHoldCopy && neighbour.IsRival {
-			names = append(names, neighbour.Name)
-		}
-	}
-	return names
-}
-
 // HarmlessTo implements hooks.Recorded.Harmless for a node with the issuer own.
 //
 // A guard without a name calls this only before its first token, whose iss may be any name that shares its secret.

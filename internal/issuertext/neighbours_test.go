@@ -26,14 +26,14 @@ func describe(neighbours []hooks.Neighbour) string {
 }
 
 func TestNeighbours(t *testing.T) {
-	for _, c := range []struct{ issuer, rows, neighbours, rivals string }{
+	for _, c := range []struct{ issuer, rows, neighbours string }{
 		{issuer: "shop", rows: "", neighbours: "app="},
 		{issuer: "shop", rows: "shop", neighbours: "app="},
 		{issuer: "shop", rows: "app? shop", neighbours: "app="},
-		{issuer: "shop", rows: "app shop", neighbours: "app=!", rivals: "app"},
+		{issuer: "shop", rows: "app shop", neighbours: "app=!"},
 		{issuer: "shop", rows: "app shop?", neighbours: "app=!"},
 		{issuer: "shop", rows: "app", neighbours: "app=!"},
-		{issuer: "shop", rows: "app served-shop", neighbours: "app=!", rivals: "app"},
+		{issuer: "shop", rows: "app served-shop", neighbours: "app=!"},
 		{issuer: "shop", rows: "foreign-app shop"},
 		{issuer: "shop", rows: "app foreign-shop"},
 		{issuer: "shop", rows: "named-app shop"},
@@ -42,15 +42,12 @@ func TestNeighbours(t *testing.T) {
 		{issuer: "store", rows: "shop store", neighbours: "shop! app="},
 		{issuer: "provider", rows: "app provider", neighbours: "app="},
 		{issuer: "app", rows: "shop", neighbours: "shop=!"},
-		{issuer: "app", rows: "app blog? provider shop", neighbours: "blog= provider= shop=!", rivals: "shop"},
+		{issuer: "app", rows: "app blog? provider shop", neighbours: "blog= provider= shop=!"},
 		{issuer: "app", rows: "app foreign-shop"},
 	} {
 		table := tableWith(c.rows)
 		if got := describe(table.Neighbours(c.issuer)); got != c.neighbours {
 			t.Errorf("with the rows %q, %s has the neighbours %q, want %q", c.rows, c.issuer, got, c.neighbours)
-		}
-		if got := strings.Join(table.RivalsOf(c.issuer), " "); got != c.rivals {
-			t.Errorf("with the rows %q, %s has the rivals %q, want %q", c.rows, c.issuer, got, c.rivals)
 		}
 	}
 }

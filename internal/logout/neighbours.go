@@ -14,7 +14,7 @@ import (
 
 // warningsOfNeighbours is WarningsOf for a suspension or a reinstatement that has just been stored.
 func (s *Service) warningsOfNeighbours(req Request) []string {
-	if req.Protocol != Administrator && req.Action == Suspend { // A guard logs its own advice on rivals, and only once.
+	if req.Protocol != Administrator && req.Action == Suspend { // The replicas that miss it report its record.
 		return nil
 	}
 	if req.names == nil {
@@ -70,5 +70,4 @@ func adviceToRepeat(issuer string) string {
 	return " If those are the same users, repeat the request with the command's flags --database and --iss."
 }
 
-const adviceToRename = " Give all programs of an application the same guard.Config.Issuer.Issuer, and keep any name " +
-	"that its API has had in IssuerAliases. Then delete the row of the unused name in rescind_settings."
+const adviceToRename = " Give all programs of an application the same guard.Config.Issuer.Issuer."

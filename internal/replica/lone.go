@@ -22,6 +22,9 @@ type LoneConfig struct {
 	// limit and drops nothing, so the caller may move the clock back.
 	MaxRevocations int
 
+	// Set holds the list. nil means an empty one.
+	Set *filter.Set
+
 	// IsUnready and IsStale simulate faults. nil means that the node never has that fault.
 	IsUnready func() bool
 	IsStale   func() bool
@@ -39,12 +42,15 @@ type Lone struct {
 	sweptAt time.Time
 }
 
-// NewLone returns a node with an empty list.
+// NewLone returns a node.
 func NewLone(cfg LoneConfig) *Lone {
 	alive, end := context.WithCancelCause(context.Background())
+	if cfg.Set == nil {
+		cfg.Set = filter.New(filter.Options{Max: cfg.MaxRevocations})
+	}
 	n := &Lone{cfg: cfg, end: end}
 	n.Replica = New(Config{
-		Set:         filter.New(filter.Options{Max: cfg.MaxRevocations}),
+		Set:         cfg.Set,
 		Alive:       alive,
 		Ready:       n.KnowsTime,
 		Staleness:   n.Staleness,

@@ -250,8 +250,8 @@ func (l *Log) warnOfParentLocked(issuer string) {
 	l.settings.isOverruled = true
 	l.cfg.Logger.Warn("a replica with followers has recorded other settings than this program has, and its row stays. "+
 		"That needs no action in a script or back office. A login service replaces the row when a follower connects; "+
-		"if that service has no followers any more, add its former names to IssuerAliases, and then delete the "+
-		"service's row in rescind_settings", "cluster", l.cfg.Cluster, "issuer", issuer)
+		"if that service has no followers any more, delete its row in rescind_settings",
+		"cluster", l.cfg.Cluster, "issuer", issuer)
 }
 
 func (l *Log) warnOfOtherSecrets(own *OwnSettings, found []Settings) {

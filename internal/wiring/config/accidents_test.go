@@ -215,4 +215,3 @@ func TestAnEmptySafeguardGetsAWarning(t *testing.T) {
 	wantWarnings(t, loadFromDisk(t, `RESCIND_CHECKS_ON_STALE=""`, "RESCIND_NATS_URL=").Warnings(), "checks.on-stale (")
 	wantWarnings(t, loadFromDisk(t, "RESCIND_CHECKS_ON_STALE=", "RESCIND_CONFIG=reject.yaml").Warnings())
 }
-

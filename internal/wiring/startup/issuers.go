@@ -19,7 +19,7 @@ func RecordSettings(ctx context.Context, node Node, verifier *token.Verifier, en
 		settings := engine.IssuerSettings{Claims: map[string]string{}}
 		for _, entry := range entries {
 			maps.Copy(settings.Claims, issuertext.Texts(entry.TrustedIssuer))
-			settings.Standing = max(settings.Standing, entry.Standing)
+			settings.Standing = entry.Standing // All entries of a node have the same.
 		}
 		engine.RecordSettings(ctx, (*engine.Node)(n), settings)
 	case *followerAdapter:

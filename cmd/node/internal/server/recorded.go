@@ -18,8 +18,12 @@ const passOnEvery = 5 * time.Second
 
 // recordedEntries holds the issuers that the node was given last.
 type recordedEntries struct {
-	mu   sync.Mutex // mu guards list, and is held while the node takes it.
+	mu   sync.Mutex // mu guards the fields below, and is held while the node takes them.
 	list []issuertext.Entry
+
+	// isChecked is set once the issuers have passed their comparison with the list. A start that fails must leave no row,
+	// because commands and standbys go by the rows.
+	isChecked bool
 }
 
 // recordSettings tells the node its issuers, for followers and for the commands that use only the database.
@@ -35,14 +39,30 @@ func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
 	if s.issuer != nil {
 		entries = append(entries, issuertext.Entry{TrustedIssuer: s.issuer.sessions.Trust()})
 	}
-	for i := range entries {
-		entries[i].Standing = issuerrow.Server
-	}
 
 	s.entries.mu.Lock()
 	defer s.entries.mu.Unlock()
 	s.entries.list = entries
-	startup.RecordSettings(ctx, s.node, s.verifier, entries...)
+	s.recordEntriesLocked(ctx)
+}
+
+// recordCheckedSettings implements hooks.NameRules.OnPass.
+func (s *Service) recordCheckedSettings(ctx context.Context) {
+	s.entries.mu.Lock()
+	defer s.entries.mu.Unlock()
+	s.entries.isChecked = true
+	s.recordEntriesLocked(ctx)
+}
+
+func (s *Service) recordEntriesLocked(ctx context.Context) {
+	standing := issuerrow.Unchecked
+	if s.entries.isChecked {
+		standing = issuerrow.Server
+	}
+	for i := range s.entries.list {
+		s.entries.list[i].Standing = standing
+	}
+	startup.RecordSettings(ctx, s.node, s.verifier, s.entries.list...)
 }
 
 // consultRecordedSettings lets the admin API of a member with a database find the copies of a suspension.

@@ -17,6 +17,7 @@ import (
 
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
+	"rescind/internal/hooks"
 	"rescind/internal/replica"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
@@ -126,6 +127,7 @@ func assemble(
 	if err := s.startTokenParts(cfg, &api); err != nil {
 		return nil, err
 	}
+	hooks.Of(s.verifier).RequireNames(hooks.NameRules{OnPass: s.recordCheckedSettings})
 	s.recordSettings(ctx, cfg)
 	s.consultRecordedSettings()
 	api.Rooms = s.limits.stats

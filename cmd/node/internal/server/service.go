@@ -164,9 +164,13 @@ func (s *Service) Run(ctx context.Context, hangup <-chan os.Signal) error {
 	if s.db != nil {
 		running.Go(func() { s.passOnRecordedSettings(background) })
 	}
+	refused := make(chan error, 1)
 	running.Go(func() {
 		select {
 		case <-s.node.Ready():
+			if err := s.checkNames(background); err != nil {
+				refused <- err
+			}
 			replica.TuneForServing()
 		case <-background.Done():
 		}
@@ -187,6 +191,7 @@ func (s *Service) Run(ctx context.Context, hangup <-chan os.Signal) error {
 		}
 	case <-s.node.Failed():
 		cause = s.node.Err()
+	case cause = <-refused:
 	case err := <-served:
 		cause = fmt.Errorf("serve: %w", err)
 	}

@@ -61,9 +61,7 @@ func renameWarnings(rows []sqllog.Settings, chosen sqllog.Settings) (warnings []
 	for _, row := range rows {
 		if row.Issuer != chosen.Issuer && row.Fingerprints.Overlap(chosen.Fingerprints) {
 			warnings = append(warnings, fmt.Sprintf("The issuer %q has the same secret as %q. If the application has "+
-				"been renamed, first add the former name to its IssuerAliases, or its earlier bans and logouts end "+
-				"nothing. Then repeat the command with its present name, and delete the former name's row in "+
-				"rescind_settings.",
+				"been renamed, repeat the command with its present name, and delete the former name's row in rescind_settings.",
 				row.Issuer, chosen.Issuer))
 		}
 	}

@@ -1,0 +1,204 @@
+package token
+
+// This file stores what lets a later process tell a renamed issuer from a removed one.
+//
+// A record shows only 32 bits of its issuer's name. A link is a record that refuses no token, and ties those bits to a
+// handle: one of the issuer's keys, or the name of the entry that has them as an alias. A process that has the same
+// handle can look the link up. Links have the issuer name of retired keys, which every release ignores, and which only
+// members write.
+
+import (
+	"context"
+	"crypto/x509"
+	"fmt"
+	"slices"
+
+	"rescind"
+	"rescind/internal/recordfmt"
+	"rescind/token/internal/names"
+)
+
+// maxKeyLinks limits how many of an issuer's keys get a link.
+const maxKeyLinks = 4
+
+func link(handle string, bits uint32) rescind.Key {
+	id := names.Derived(fmt.Sprintf("link\x00%d\x00%s", bits, handle))
+	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: recordfmt.RetiredKeyIssuer, ID: id}
+}
+
+// aliasHandle is the handle of the aliases of the entry with this name.
+func aliasHandle(issuer string) string { return "alias of " + issuer }
+
+// laterHandle marks a name that has got a revocation after all its tokens were ended up to cutoff.
+func laterHandle(cutoff rescind.Millis) string { return fmt.Sprint("later than ", int64(cutoff)) }
+
+// keyHandles returns a handle for each key of t. A key set that is found by discovery has none, because its URL follows
+// from the issuer's name, and a start does not wait for its keys.
+func (v *Verifier) keyHandles(t *trusted) (handles []string) {
+	switch {
+	case v.naming.rules.KeyName != "":
+		return []string{v.naming.rules.KeyName}
+	case t.remote != nil && !t.remote.Discovered():
+		return []string{names.Derived(t.remote.URL())}
+	case t.remote != nil, t.keys() == nil:
+		return nil
+	}
+
+	for _, key := range t.keys().Keys {
+		material, isSecret := key.Public.([]byte)
+		if !isSecret {
+			material, _ = x509.MarshalPKIXPublicKey(key.Public) // Every key that verifies signatures has this form.
+		}
+		handles = append(handles, names.Derived(string(material)))
+	}
+	return handles
+}
+
+// ownHandles holds the key handles that get links, for each entry of one trust.
+type ownHandles struct {
+	trust    *trust
+	byIssuer map[string][]string
+}
+
+// linkedHandles returns the key handles of t that get links. A key that several entries share identifies none of them,
+// and the removal of one would look like a change of the other's name.
+func (v *Verifier) linkedHandles(t *trusted) []string {
+	trust := v.trust.Load()
+	if known := v.naming.handles.Load(); known != nil && known.trust == trust {
+		return known.byIssuer[t.Issuer]
+	}
+
+	byIssuer := map[string][]string{}
+	owners := map[string]int{}
+	for name, entry := range trust.issuers {
+		if !entry.EventsOnly && !v.naming.rules.RowsIdentify {
+			byIssuer[name] = v.keyHandles(entry)
+		}
+		for _, handle := range byIssuer[name] {
+			owners[handle]++
+		}
+	}
+	for name, handles := range byIssuer {
+		handles = slices.DeleteFunc(handles, func(handle string) bool { return owners[handle] > 1 })
+		byIssuer[name] = handles[:min(len(handles), maxKeyLinks)]
+	}
+	v.naming.handles.Store(&ownHandles{trust: trust, byIssuer: byIssuer})
+	return byIssuer[t.Issuer]
+}
+
+// expiryOf returns when the record with key, whose scope is jti, expires. The result is 0 if it has expired.
+func (v *Verifier) expiryOf(key rescind.Key) rescind.Millis {
+	found := v.node.Holdings.Explain(rescind.Token{Issuer: key.Issuer, ID: key.ID})[0]
+	if !found.Held || found.Record.ExpiresAt < rescind.MillisOf(v.config.Now()) {
+		return 0
+	}
+	return found.Record.ExpiresAt
+}
+
+func (v *Verifier) isLinked(handles []string, bits uint32) bool {
+	return slices.ContainsFunc(handles, func(handle string) bool { return v.expiryOf(link(handle, bits)) != 0 })
+}
+
+// keepsLinks reports whether this node stores links. A node whose own settings are in doubt must not.
+func (v *Verifier) keepsLinks() bool {
+	return v.naming.isRequired.Load() && !v.naming.isPending.Load() && v.node.Following == nil
+}
+
+// linksFor returns the missing links that must precede r, a revocation of t. Only the first logout gets any, because
+// renewLinks keeps them alive.
+func (v *Verifier) linksFor(t *trusted, r rescind.Revocation) (missing []rescind.Revocation) {
+	if !v.keepsLinks() || r.Key.Validate() != nil {
+		return nil
+	}
+
+	handles := v.linkedHandles(t)
+	for _, f := range t.holdings.Explain(rescind.Token{Issuer: t.Issuer}) {
+		if f.Scope == rescind.ScopeIss && f.Held && r.Scope != rescind.ScopeIss {
+			handles = append(slices.Clip(handles), laterHandle(f.Record.IssuedBefore))
+		}
+	}
+	for _, handle := range handles {
+		if key := link(handle, bitsOf(t.holdings, t.Issuer)); v.expiryOf(key) == 0 {
+			missing = append(missing, rescind.Revocation{Key: key})
+		}
+	}
+	return missing
+}
+
+// renewLinks stores the links that the held records need. The next call repeats what has failed.
+func (v *Verifier) renewLinks(ctx context.Context) {
+	if !v.keepsLinks() {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, watchNamesEvery)
+	defer cancel()
+
+	v.naming.handles.Store(nil) // The keys of an issuer in this process may have been rotated.
+	c := v.newComparison(v.trust.Load())
+	for _, t := range c.trust.issuers {
+		for _, issuer := range t.issuerNames {
+			if bits := c.bits(issuer.name); c.held[bits].Records > 0 {
+				v.storeLinks(ctx, t, bits, v.linkedHandles(t))
+			}
+		}
+	}
+	c.linkQuietNames(ctx)
+}
+
+// linkQuietNames stores the links that no logout brings about: those of the aliases that hold records, and those of an
+// entry without records whose key is linked to a name with records. That entry would otherwise look like the successor
+// of the other name, once no entry has that name.
+func (c *comparison) linkQuietNames(ctx context.Context) {
+	isTaken := map[string]bool{}
+	var quiet []*trusted
+	for _, t := range c.trust.issuers {
+		for _, alias := range t.issuerNames[1:] {
+			if bits := c.bits(alias.name); c.held[bits].Records > 0 {
+				c.storeLinks(ctx, t, bits, []string{aliasHandle(t.Issuer)})
+			}
+		}
+
+		bits := c.bits(t.Issuer)
+		if !c.holdsUse(bits) {
+			quiet = append(quiet, t)
+			continue
+		}
+		for _, handle := range c.keyHandles(t) {
+			isTaken[handle] = isTaken[handle] || c.isLinked([]string{handle}, bits)
+		}
+	}
+	if c.naming.rules.RowsIdentify {
+		return
+	}
+
+	for _, t := range quiet {
+		for _, handle := range c.keyHandles(t) {
+			if isTaken[handle] || c.hasLinkedOrphan(handle) {
+				c.storeLinks(ctx, t, c.bits(t.Issuer), []string{handle})
+			}
+		}
+	}
+}
+
+func (c *comparison) hasLinkedOrphan(handle string) bool {
+	for bits := range c.orphans {
+		if c.isLinked([]string{handle}, bits) {
+			return true
+		}
+	}
+	return false
+}
+
+func (v *Verifier) storeLinks(ctx context.Context, t *trusted, bits uint32, handles []string) {
+	for _, handle := range handles {
+		key := link(handle, bits)
+		if !v.isDue(t, marker{Key: key}) {
+			continue
+		}
+		if err := v.storeOwn(ctx, rescind.Revocation{Key: key}); err != nil {
+			v.config.Logger.Debug("could not store the link of an issuer's name", "iss", t.Issuer, "error", err)
+			return
+		}
+	}
+}
