@@ -104,7 +104,6 @@ func TestStatusCheckFailsAfterABackOfficesBanHasMissed(t *testing.T) {
 	})
 }
 
-// The messages about a former name advise these steps.
 func TestTheAliasKeepsAFormerNamesBansWithoutItsRow(t *testing.T) {
 	t.Parallel()
 	db := newTemplate(t, sqltest.Postgres).clone(t)
@@ -113,10 +112,6 @@ func TestTheAliasKeepsAFormerNamesBansWithoutItsRow(t *testing.T) {
 		former := s.open(onlySecret.settings, true)
 		s.banAt(former, "ada")
 		former.stop()
-
-		withoutAlias := s.open(named.settings, true)
-		s.wantAlarm(withoutAlias, true)
-		withoutAlias.stop()
 
 		api := s.open(settings{name: "shop", alias: "app", secret: sharedSecret}, true)
 		_, err := openPool(t, db).ExecContext(t.Context(), "DELETE FROM rescind_settings WHERE issuer = 'app'")

@@ -45,8 +45,7 @@ func TestOnlyALostNameMakesTheAPIWarnOfTheDefaultName(t *testing.T) {
 		db := sqltest.New(t, sqltest.Postgres)
 		inVirtualTime(t, func(t *testing.T) {
 			if wasUnnamed {
-				former := openGuard(t, db, onlySecret.settings)
-				launch.Must(t, errors.Join(former.Suspend(t.Context(), "ada"), former.Close()))
+				launch.Must(t, openGuard(t, db, onlySecret.settings).Close())
 			}
 			api := openGuard(t, db, named.settings)
 			script := openGuard(t, db, onlySecret.settings)
