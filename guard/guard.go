@@ -208,7 +208,9 @@ func checkLifetime(lifetime time.Duration, node Node) error {
 // Close stops fetching and rereading the issuer's keys, and makes Ready answer 503. It closes a node that auto.Open has
 // opened, and leaves open a node that was passed to New. It is safe to call twice.
 func (g *Guard) Close() error {
-	g.closed.Store(true)
+	if wasClosed := g.closed.Swap(true); !wasClosed && g.backend.Get() != nil {
+		hooks.Of(g.verifier).RenewLinks(context.Background())
+	}
 	host.Of(g).Close()
 	defer g.verifier.Close()
 	if g.backend.Get() == nil {

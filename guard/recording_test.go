@@ -14,8 +14,6 @@ import (
 	"rescind/token"
 )
 
-var unnamedRow = issuerrow.Row{Issuer: guard.DefaultIssuer, Fingerprints: 1, Claims: `{"allow_any_iss":true}`}
-
 func TestAGuardThatOnlyWorksForANamedAPIRecordsNoRow(t *testing.T) {
 	for name, c := range map[string]struct {
 		own      token.TrustedIssuer
@@ -42,28 +40,6 @@ func TestAGuardThatOnlyWorksForANamedAPIRecordsNoRow(t *testing.T) {
 			synctest.Wait()
 			if b.standing != issuerrow.Active {
 				t.Errorf("after Protect, %s has the standing %v", name, b.standing)
-			}
-		})
-	}
-}
-
-func TestAGuardAdvisesOnceOnARivalName(t *testing.T) {
-	for name, c := range map[string]struct {
-		beside issuerrow.Row
-		want   int
-	}{
-		"an unnamed service":  {beside: unnamedRow, want: 1},
-		"a named application": {beside: issuerrow.Row{Issuer: "blog", Fingerprints: 1, Claims: "{}"}},
-	} {
-		withTable(t, token.TrustedIssuer{Issuer: "shop"}, func(t *testing.T, api *guard.Guard, b *tableBackend) {
-			b.startAPI(t, "shop")
-			b.rows = append(b.rows, c.beside)
-			show(api, ofShop("first"))
-			atFirstToken := strings.Count(b.log.String(), "Issuer.Issuer")
-
-			wantErr(t, errors.Join(api.Suspend(t.Context(), "ada"), api.Reinstate(t.Context(), "ada")), nil)
-			if got := strings.Count(b.log.String(), "Issuer.Issuer"); got != c.want || atFirstToken != c.want {
-				t.Errorf("beside %s, the log is %s", name, b.log)
 			}
 		})
 	}

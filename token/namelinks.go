@@ -12,6 +12,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"slices"
+	"time"
 
 	"rescind"
 	"rescind/internal/recordfmt"
@@ -20,6 +21,9 @@ import (
 
 // maxKeyLinks limits how many of an issuer's keys get a link.
 const maxKeyLinks = 4
+
+// linkWait limits renewLinks, which a shutdown waits for.
+const linkWait = time.Second
 
 func link(handle string, bits uint32) rescind.Key {
 	id := names.Derived(fmt.Sprintf("link\x00%d\x00%s", bits, handle))
@@ -54,25 +58,14 @@ func (v *Verifier) keyHandles(t *trusted) (handles []string) {
 	return handles
 }
 
-// ownHandles holds the key handles that get links, for each entry of one trust.
-type ownHandles struct {
-	trust    *trust
-	byIssuer map[string][]string
-}
-
-// linkedHandles returns the key handles of t that get links. A key that several entries share identifies none of them,
-// and the removal of one would look like a change of the other's name.
-func (v *Verifier) linkedHandles(t *trusted) []string {
-	trust := v.trust.Load()
-	if known := v.naming.handles.Load(); known != nil && known.trust == trust {
-		return known.byIssuer[t.Issuer]
-	}
-
+// linkedHandles returns the key handles that get links, by issuer. A key that several entries share identifies none of
+// them, and the removal of one would look like a change of the other's name.
+func (c *comparison) linkedHandles() map[string][]string {
 	byIssuer := map[string][]string{}
 	owners := map[string]int{}
-	for name, entry := range trust.issuers {
-		if !entry.EventsOnly && !v.naming.rules.RowsIdentify {
-			byIssuer[name] = v.keyHandles(entry)
+	for name, entry := range c.trust.issuers {
+		if !entry.EventsOnly && !c.naming.rules.RowsIdentify {
+			byIssuer[name] = c.keyHandles(entry)
 		}
 		for _, handle := range byIssuer[name] {
 			owners[handle]++
@@ -82,8 +75,7 @@ func (v *Verifier) linkedHandles(t *trusted) []string {
 		handles = slices.DeleteFunc(handles, func(handle string) bool { return owners[handle] > 1 })
 		byIssuer[name] = handles[:min(len(handles), maxKeyLinks)]
 	}
-	v.naming.handles.Store(&ownHandles{trust: trust, byIssuer: byIssuer})
-	return byIssuer[t.Issuer]
+	return byIssuer
 }
 
 // expiryOf returns when the record with key, whose scope is jti, expires. The result is 0 if it has expired.
@@ -104,42 +96,39 @@ func (v *Verifier) keepsLinks() bool {
 	return v.naming.isRequired.Load() && !v.naming.isPending.Load() && v.node.Following == nil
 }
 
-// linksFor returns the missing links that must precede r, a revocation of t. Only the first logout gets any, because
-// renewLinks keeps them alive.
+// linksFor returns the link that must precede r, a revocation of t, if all tokens of t have been ended before. The
+// other links can wait for renewLinks.
 func (v *Verifier) linksFor(t *trusted, r rescind.Revocation) (missing []rescind.Revocation) {
-	if !v.keepsLinks() || r.Key.Validate() != nil {
+	if !v.keepsLinks() || r.Key.Validate() != nil || r.Scope == rescind.ScopeIss {
 		return nil
 	}
 
-	handles := v.linkedHandles(t)
 	for _, f := range t.holdings.Explain(rescind.Token{Issuer: t.Issuer}) {
-		if f.Scope == rescind.ScopeIss && f.Held && r.Scope != rescind.ScopeIss {
-			handles = append(slices.Clip(handles), laterHandle(f.Record.IssuedBefore))
+		if f.Scope != rescind.ScopeIss || !f.Held {
+			continue
 		}
-	}
-	for _, handle := range handles {
-		if key := link(handle, bitsOf(t.holdings, t.Issuer)); v.expiryOf(key) == 0 {
+		if key := link(laterHandle(f.Record.IssuedBefore), bitsOf(t.holdings, t.Issuer)); v.expiryOf(key) == 0 {
 			missing = append(missing, rescind.Revocation{Key: key})
 		}
 	}
 	return missing
 }
 
-// renewLinks stores the links that the held records need. The next call repeats what has failed.
+// renewLinks implements hooks.Verifier.RenewLinks. The next call repeats what has failed.
 func (v *Verifier) renewLinks(ctx context.Context) {
 	if !v.keepsLinks() {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, watchNamesEvery)
+	ctx, cancel := context.WithTimeout(ctx, linkWait)
 	defer cancel()
 
-	v.naming.handles.Store(nil) // The keys of an issuer in this process may have been rotated.
 	c := v.newComparison(v.trust.Load())
+	handles := c.linkedHandles()
 	for _, t := range c.trust.issuers {
 		for _, issuer := range t.issuerNames {
 			if bits := c.bits(issuer.name); c.held[bits].Records > 0 {
-				v.storeLinks(ctx, t, bits, v.linkedHandles(t))
+				v.storeLinks(ctx, t, bits, handles[t.Issuer])
 			}
 		}
 	}

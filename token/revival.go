@@ -40,7 +40,6 @@ type naming struct {
 	isLogged  atomic.Bool // The refusal has been logged.
 
 	inherits atomic.Bool // The verifier is a follower's, and its parent has stated its settings.
-	handles  atomic.Pointer[ownHandles]
 }
 
 // requireNames implements hooks.Verifier.RequireNames.

@@ -50,6 +50,10 @@ func (h *history) change(entries ...token.TrustedIssuer) error {
 		return h.SetIssuers(entries)
 	}
 
+	if h.Verifier != nil {
+		hooks.Of(h.Verifier).RenewLinks(h.Context())
+	}
+
 	log := slog.New(slog.DiscardHandler)
 	v, err := token.NewVerifier(h.Context(), token.VerifierConfig{Checker: h.node, Issuers: entries, Logger: log})
 	if err != nil {
@@ -171,6 +175,7 @@ func TestRemovingAnIssuerThatOnceHadTheKeyAlone(t *testing.T) {
 	atStartAndReload(t, func(h *history) {
 		h.use(entry("a"))
 		h.store(logout.Suspend, rescind.ScopeSub, "a", "eve")
+		h.watchFor(h.T, 2*time.Minute)
 		h.use(entry("a"), entry("b"))
 		h.use(entry("b"))
 	})
@@ -183,6 +188,7 @@ func TestAQuietApplicationWithTheSameKeyKeepsStarting(t *testing.T) {
 		shop.use(entry("shop"))
 		blog.use(entry("blog"))
 		shop.store(logout.Suspend, rescind.ScopeSub, "shop", "eve")
+		shop.watchFor(t, 2*time.Minute)
 		blog.watchFor(t, 2*time.Minute)
 		blog.use(entry("blog"))
 	})
@@ -266,6 +272,7 @@ func TestNoTokenPassesBeforeTheComparison(t *testing.T) {
 		h := &history{T: t, node: rescindtest.NewNode(time.Now)}
 		h.use(entry("old"))
 		h.store(logout.Suspend, rescind.ScopeSub, "old", "eve")
+		h.watchFor(t, 2*time.Minute)
 
 		h.node.SetTrouble(rescindtest.Trouble{NotReady: true})
 		renamed := startService(t, h.node, entry("new"))

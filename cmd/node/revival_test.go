@@ -150,7 +150,7 @@ func TestAServerRefusesARenamedIssuer(t *testing.T) {
 				settings = append(settings, "--data.dir", filepath.Join(s.dir, "data"), alone)
 			} else {
 				db = sqltest.New(t, sqltest.Postgres)
-				settings = append(settings, "--store.url", db.URL(), "--gossip.off")
+				settings = append(settings, "--store.url", db.URL(), "--gossip.off=true")
 			}
 			trust := func(entry string) { put(t, s.file("node.yaml"), "tokens: {issuers: ["+entry+"]}") }
 			serve := func(ctx context.Context) int {
@@ -168,6 +168,9 @@ func TestAServerRefusesARenamedIssuer(t *testing.T) {
 			ended := make(chan int, 1)
 			go func() { ended <- serve(ctx) }()
 			fixtures.Eventually(t, "the ban is stored", func() bool {
+				if len(ended) > 0 {
+					t.Fatalf("serve has ended:\n%s", s.log.String())
+				}
 				status, _ := s.ask("POST", "/v1/subjects/ada/suspend", adminToken, "{}")
 				return status == http.StatusCreated
 			})

@@ -6,6 +6,7 @@
 package hooks
 
 import (
+	"context"
 	"net/http"
 	"sync/atomic"
 
@@ -66,6 +67,10 @@ type Verifier[Places, Verified, Issuer any] struct {
 
 	// CheckNames compares the issuers with the list, once. Its error matches token.ErrNotReady if the caller may retry.
 	CheckNames func() error
+
+	// RenewLinks stores the records by which a later start recognises a renamed issuer. WatchNames does so every minute,
+	// and the owner of a member does so before it stops.
+	RenewLinks func(context.Context)
 
 	// OthersHaveKeys means that other code verifies the tokens, with keys that the verifier does not know.
 	OthersHaveKeys bool

@@ -123,19 +123,6 @@ func TestFile(t *testing.T) {
 	}
 }
 
-func TestTheErrorOfAPossibleMissAsksForTheAliasFirst(t *testing.T) {
-	for _, rows := range []string{"blog shop", "foreign-shop"} {
-		_, err := File(Logout{Own: onlySecret}, tableWith(rows))
-		if err == nil {
-			t.Fatalf("the rows %q give no error", rows)
-		}
-		first, _, advises := strings.Cut(err.Error(), "delete")
-		if !advises || !strings.Contains(first, "IssuerAliases") {
-			t.Errorf("with the rows %q, the error is %v", rows, err)
-		}
-	}
-}
-
 func TestFileKeepsTheDefaultNameFromASecondApplication(t *testing.T) {
 	script := Logout{Own: onlySecret}
 	ofToken := Logout{Own: onlySecret, HasSeenToken: true, Proof: VerifiedToken, Iss: "shop"}

@@ -16,6 +16,7 @@ import (
 
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
+	"rescind/internal/hooks"
 	"rescind/internal/replica"
 	"rescind/internal/retry"
 	"rescind/internal/wiring/startup"
@@ -189,6 +190,7 @@ func (s *Service) Run(ctx context.Context, hangup <-chan os.Signal) error {
 		if s.reloader != nil {
 			retry.PauseUnless(context.Background(), s.reloader.config().Shutdown.Delay, s.node.Failed())
 		}
+		hooks.Of(s.verifier).RenewLinks(background)
 	case <-s.node.Failed():
 		cause = s.node.Err()
 	case cause = <-refused:
