@@ -51,7 +51,6 @@ func TestScriptOrBackOfficeWithOnlyTheSecret(t *testing.T) {
 		script, eve := l.open(onlySecret), l.mint("shop", "eve")
 		l.do(script.LogoutUser, "eve")
 		l.await(api, eve, token.ErrRevoked)
-		l.wantIssuerError(l.open(token.TrustedIssuer{Issuer: "shop/"}).Suspend, "joe")
 	})
 }
 
@@ -101,25 +100,25 @@ func TestScriptWithSessions(t *testing.T) {
 		}, "ada")
 
 		script := managerOf(l.open(onlySecret))
+		misspelt := managerOf(l.open(token.TrustedIssuer{Issuer: "shop/"}))
 		l.wantIssuerError(func(ctx context.Context, user string) error { return script.EndOthers(ctx, user, "") }, "ada")
 		l.do(script.ForceRefresh, "ada")
 		l.await(api, tokens.AccessToken, token.ErrExpired)
 		l.wantIssuerError(script.Forget, "ada")
-
-		misspelt := managerOf(l.open(token.TrustedIssuer{Issuer: "shop/"}))
 		l.wantIssuerError(misspelt.ForceRefresh, "ada")
 	})
 }
 
 func TestScriptsKeepTwoApplicationsApart(t *testing.T) {
 	onEachDatabase(t, func(_ *testing.T, l sharedList) {
-		atShop := []string{l.mint("shop", "1"), l.mint("shop", "2"), l.mint("shop", "3"), l.mint("shop", "4")}
 		shop := l.openAPI(shopIssuer)
-		l.do(shop.Suspend, "banned")
+		atShop := []string{l.mint("shop", "1"), l.mint("shop", "2"), l.mint("shop", "3"), l.mint("shop", "4")}
 
 		worker := l.open(blogIssuer)
 		l.wantIssuerError(worker.Suspend, "1") // Before its first token, the application looks like a misspelt script.
 		blog := l.openAPI(blogIssuer)
+		l.awaitRow("blog", "claims NOT LIKE '%tentative%'")
+		l.do(shop.Suspend, "banned")
 		l.do(worker.Suspend, "2")
 		l.do(worker.Reinstate, "banned")
 

@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/follow"
+	"rescind/follow/stream"
 	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
 )
@@ -30,10 +31,14 @@ type followerRequests struct {
 }
 
 func (n *Node) followerRequests() followerRequests {
+	var limits stream.Limits
+	if n.cfg.Followers != nil {
+		limits, _ = n.cfg.Followers.Resolved() // Config.checkFollowers has already rejected invalid limits.
+	}
 	return followerRequests{
 		state: n.state, set: n.set, replica: n.replica, writer: n.writer,
 		suspensions: n.suspensions, oneTime: n.oneTime, counters: n.counters,
-		logoutsOnly: n.cfg.Followers != nil && n.cfg.Followers.LogoutsOnly,
+		logoutsOnly: limits.LogoutsOnly,
 	}
 }
 
