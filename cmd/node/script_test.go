@@ -195,8 +195,10 @@ func TestScriptThatCannotReadTheSettings(t *testing.T) {
 	t.Parallel()
 	l := newSharedList(t, sqltest.Postgres)
 	script := l.open(onlySecret)
-	l.do(script.Suspend, "eve")
-	api := l.openAPI(shopIssuer)
+	l.do(script.Suspend, "ada")
+	keepsEarlyBans := shopIssuer
+	keepsEarlyBans.IssuerAliases = []string{guard.DefaultIssuer}
+	api := l.openAPI(keepsEarlyBans)
 
 	migrations, err := database.Open(l.URL())
 	if err != nil {

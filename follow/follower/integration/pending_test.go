@@ -24,8 +24,8 @@ import (
 func loneMember(t *testing.T, change func(*cluster.Config)) *cluster.Node {
 	t.Helper()
 	cfg := cluster.Config{
-		Name: "m", Key: secret, DataDir: t.TempDir(), Logger: quiet, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
-		EmptyUntil: fixtures.EmptyUntil(),
+		Name: "m", Key: secret, DataDir: t.TempDir(), Logger: quiet, EmptyUntil: fixtures.EmptyUntil(),
+		Followers: &cluster.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
 	}
 	if change != nil {
 		change(&cfg)
