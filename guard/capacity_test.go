@@ -55,7 +55,8 @@ func TestUserMethodsWorkOnAFullList(t *testing.T) {
 	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
 	member := openMember(t, engine.Config{
-		DataDir: t.TempDir(), Key: key, MaxRevocations: 8, Followers: &engine.Followers{Listen: "127.0.0.1:0"},
+		DataDir: t.TempDir(), Key: key, MaxRevocations: 8,
+		Followers: &engine.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
 	})
 	following := must(follower.Open(t.Context(), follower.Config{
 		Parents: []string{member.FollowAddr()}, Key: stream.DeriveKeys(key, "rescind").FollowerText(),

@@ -28,7 +28,8 @@ func atEachRole(t *testing.T, test func(*testing.T, guard.Node)) {
 	t.Run("member", func(t *testing.T) { test(t, openMember(t, engine.Config{DataDir: t.TempDir()})) })
 	t.Run("follower", func(t *testing.T) {
 		member := openMember(t, engine.Config{
-			DataDir: t.TempDir(), Key: key, Followers: &engine.Followers{Listen: "127.0.0.1:0"},
+			DataDir: t.TempDir(), Key: key,
+			Followers: &engine.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
 		})
 		node := must(follower.Open(t.Context(), follower.Config{
 			Parents: []string{member.FollowAddr()}, Key: stream.DeriveKeys(key, "rescind").FollowerText(),

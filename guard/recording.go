@@ -54,6 +54,10 @@ func (g *Guard) offerSettings(ctx context.Context, recorder settingsRecorder, cf
 
 // recordSettings keeps the guard's settings in its database, now and again at the first token.
 func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, cfg Config) {
+	if g.recorded == nil {
+		return
+	}
+
 	entry := cfg.entry(*g.issuer.Get())
 	recorder.RecordSettings(ctx, g.verifier, entry)
 	host.Of(g).Go(func(ctx context.Context) { g.recordAfterFirstToken(ctx, recorder, entry) })

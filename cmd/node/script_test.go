@@ -100,11 +100,14 @@ func TestScriptWithSessions(t *testing.T) {
 		}, "ada")
 
 		script := managerOf(l.open(onlySecret))
-		misspelt := managerOf(l.open(token.TrustedIssuer{Issuer: "shop/"}))
 		l.wantIssuerError(func(ctx context.Context, user string) error { return script.EndOthers(ctx, user, "") }, "ada")
 		l.do(script.ForceRefresh, "ada")
 		l.await(api, tokens.AccessToken, token.ErrExpired)
 		l.wantIssuerError(script.Forget, "ada")
+
+		l = newSharedList(t, sqltest.Postgres) // Beside live records, a misspelt script would not start.
+		l.openAPI(token.TrustedIssuer{Issuer: "shop"})
+		misspelt := managerOf(l.open(token.TrustedIssuer{Issuer: "shop/"}))
 		l.wantIssuerError(misspelt.ForceRefresh, "ada")
 	})
 }
