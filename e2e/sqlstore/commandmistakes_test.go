@@ -56,7 +56,8 @@ func TestCommandNamesWhatIsMissing(t *testing.T) {
 		fixtures.ReplaceFile(t, keyFile, strings.Repeat("ab", 32)+"\r\n")
 		operatorOf(d.URL(), name, "RESCIND_CLUSTER_KEY_FILE="+keyFile).succeeds(t, "suspend ann")
 
-		configured(token.TrustedIssuer{Issuer: "shop"}).with(name, key).start(t, d).Close()
+		renamed := token.TrustedIssuer{Issuer: "shop", IssuerAliases: []string{"app"}}
+		configured(renamed).with(name, key).start(t, d).Close()
 		unchanged(t, d, func() { refuses(right, "name one with --iss") })
 		for _, line := range []string{"suspend ann --iss app", "revoke --scope sub --id ann --iss app"} {
 			if c := right.succeeds(t, line); !strings.Contains(c.stderr.String(), `"shop" has the same secret`) {
