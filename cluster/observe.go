@@ -63,8 +63,8 @@ func (n *Node) InMemory() bool { return n.engine().InMemory() }
 // unreliable; see token.ClockChecker. KnowsTime does no I/O and never waits.
 func (n *Node) KnowsTime() bool { return n.engine().KnowsTime() }
 
-// ListStart returns the start time of the revocation list; see [Config]. It returns the zero time if the list has no
-// start time, or if this node holds no list yet. A store keeps the start time of a list that came from memory.
+// ListStart returns the start time of the revocation list; see Config.EmptyUntil. It returns the zero time if the list
+// has no start time, or if this node holds no list yet.
 func (n *Node) ListStart() time.Time { return n.engine().ListStart() }
 
 // MaxLifetime returns Config.MaxLifetime. A token that lives longer could outlive its revocation, so the

@@ -234,6 +234,6 @@ func TestDrillRestore(t *testing.T) {
 				d.awaitReply(n, "GET /v1/check", logout.token.Raw, http.StatusUnauthorized, `"revoked"`)
 			}
 		}
-		d.AwaitStatus(d.NewToken(), http.StatusOK, d.nodes...)
+		d.AwaitStatus(d.newSession("ada"), http.StatusOK, d.nodes...)
 	}
 }

@@ -42,7 +42,7 @@ func upgradeEmptyLists(t *testing.T, old, next string) {
 				test(c, func(program string, nodes ...*site.Node) {
 					c.Program.Path = program
 					c.Run(nodes...)
-					c.NewToken()
+					c.newSession("ada")
 					for _, token := range c.Good() {
 						c.AwaitStatus(token, http.StatusOK, c.nodes...)
 					}

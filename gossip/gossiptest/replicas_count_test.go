@@ -142,12 +142,18 @@ func TestReplicasStartAList(t *testing.T) {
 			}
 			s.within(5*time.Second, "the replicas start", all(s.replicas, isReady))
 			s.wait(2 * time.Second)
-			s.throughout(time.Minute, "the list's state", all(s.replicas, func(r *replica) bool {
-				isUndated := r.core.ListStart() == gossip.Always
-				return s.serves(r) && isProvisional(r) == tc.provisional && s.confirms(r) != tc.provisional &&
-					isUndated == tc.isUndated
-			}))
-			if got := s.verdict(s.replicas[0], dawn); got != rescind.Predated && !tc.isUndated {
+			hasState := func(isUndated bool) func(*replica) bool {
+				return func(r *replica) bool {
+					return s.serves(r) && isProvisional(r) == tc.provisional && s.confirms(r) != tc.provisional &&
+						(r.core.ListStart() == gossip.Always) == isUndated
+				}
+			}
+			s.throughout(50*time.Second, "the list's state", all(s.replicas, hasState(tc.isUndated)))
+
+			// A list that has started despite an obstacle applies store.empty-until once it expects no older list.
+			s.wait(15 * time.Second)
+			s.throughout(5*time.Second, "the list's later state", all(s.replicas, hasState(tc.first)))
+			if got := s.verdict(s.replicas[0], dawn); got != rescind.Predated && !tc.first {
 				t.Errorf("after a minute, an older token gets the verdict %v", got)
 			}
 		})

@@ -22,7 +22,8 @@ func single(t *testing.T, dir string, lifetime time.Duration) *cluster.Node {
 	t.Helper()
 	n := must(cluster.Open(t.Context(), cluster.Config{
 		Name: "m", Key: secret, DataDir: dir, Logger: quiet, MaxLifetime: lifetime, MaxRevocations: 5000,
-		Followers: &cluster.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
+		Followers:  &cluster.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
+		EmptyUntil: fixtures.EmptyUntil(),
 	}))
 	t.Cleanup(func() { n.Close() })
 	return n
