@@ -46,7 +46,13 @@ func (a *API) revocationWarnings() (all []diagnosis.RevocationWarning) {
 	return all
 }
 
-func (a *API) namingProblems() (all []diagnosis.NamingProblem) {
+func (a *API) namingProblems() []diagnosis.NamingProblem {
+	return a.naming.get(a.settings.Load(), func() ([]diagnosis.NamingProblem, int) {
+		return a.findNamingProblems(), len(a.cfg.Verifier.Issuers())
+	})
+}
+
+func (a *API) findNamingProblems() (all []diagnosis.NamingProblem) {
 	for _, p := range a.cfg.Verifier.NamingProblems() {
 		all = append(all, diagnosis.NamingProblem(p))
 	}
