@@ -22,18 +22,22 @@ func TestServeKeepsRevocationsAcrossChangesOfNames(t *testing.T) {
 	nodes := map[string]string{"member": launch.FreeAddr(t), "follower": launch.FreeAddr(t)}
 	feed := launch.FreeAddr(t)
 	var running []*launch.Process
-	restart := func(fields string) {
+	common := []string{
+		"--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token", "--tokens.issuers", "own.yaml",
+	}
+	member := []string{
+		"--gossip.bind", "127.0.0.1:0", "--follow.listen", feed, "--follow.writes=allow",
+		loneName, loneMember, onDisk, alone, firstDeployment(),
+	}
+	stopAndChange := func(fields string) {
 		for _, p := range running {
 			p.Stop()
 		}
+		running = nil
 		w.write("own.yaml", "- {allow-no-iss: true, algorithms: [HS256], hs256-secret-file: secret, "+fields+"}")
-		common := []string{
-			"--cluster.key-file", "cluster.key", "--admin.token-file", "admin.token", "--tokens.issuers", "own.yaml",
-		}
-		member := []string{
-			"--gossip.bind", "127.0.0.1:0", "--follow.listen", feed, "--follow.writes=allow",
-			loneName, loneMember, onDisk, alone, firstDeployment(),
-		}
+	}
+	restart := func(fields string) {
+		stopAndChange(fields)
 		running = []*launch.Process{
 			w.serve(nodes["member"], append(common, member...)...),
 			w.serve(nodes["follower"], append(common, "--cluster.follow", feed)...),
@@ -80,15 +84,11 @@ func TestServeKeepsRevocationsAcrossChangesOfNames(t *testing.T) {
 		}
 	}
 
-	for fields, finding := range map[string]string{
-		"issuer: shop, " + claims:                   `revocations for the issuer "app", and no entry has that name`,
+	for fields, cure := range map[string]string{
+		"issuer: shop, " + claims:                   "add that name to issuer-aliases",
 		"issuer: app, subject-prefix-claim: tenant": "another value of subject-claim",
 	} {
-		restart(fields)
-		for role := range nodes {
-			if status := admin(role, "status"); !strings.Contains(strings.Join(strings.Fields(status), " "), finding) {
-				t.Errorf("%s with %s lacks the finding %q:\n%s", role, fields, finding, status)
-			}
-		}
+		stopAndChange(fields)
+		w.expect(w.checkConfig(append(common, member...)...), 2, cure)
 	}
 }

@@ -26,7 +26,7 @@ import (
 const readListWithin = 30 * time.Second
 
 // ErrNotCompared means that CheckStored could not read the list. The node's start will compare the settings with it.
-var ErrNotCompared = errors.New("the settings are valid, but the start may still refuse a changed issuer, because " +
+var ErrNotCompared = errors.New("the settings are good, but the start may still refuse a changed issuer, because " +
 	"this command could not read the stored revocations")
 
 // checkNames returns the error that must stop a ready node, or nil once its issuers have passed or ctx has ended.
