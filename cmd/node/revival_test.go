@@ -191,7 +191,7 @@ func TestAServerRefusesARenamedIssuer(t *testing.T) {
 				says(t, client.ExitOK, "suspend", "bob", "--database", db.URL())
 			}
 			trust(strings.Replace(s.issuer("new"), "{", "{issuer-aliases: [old], ", 1))
-			wantCheck(client.ExitOK, "the settings are good")
+			wantCheck(client.ExitOK, "the settings are good\n")
 		})
 	}
 }
