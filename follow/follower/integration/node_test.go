@@ -55,7 +55,7 @@ func members(t *testing.T, count int) (nodes []*cluster.Node, parents []string) 
 	for i := range count {
 		cfg := cluster.Config{
 			Name: fmt.Sprint("m", i+1), Key: secret, DataDir: t.TempDir(), Logger: quiet, Bootstrap: i == 0,
-			Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},
+			Followers:  &cluster.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
 			EmptyUntil: fixtures.EmptyUntil(),
 		}
 		if count > 1 {

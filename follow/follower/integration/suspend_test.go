@@ -11,7 +11,6 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/follow/follower"
-	"rescind/follow/stream"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -30,9 +29,7 @@ func tokenAt(issuedAt time.Time) rescind.Token {
 func TestSuspendThroughARelay(t *testing.T) {
 	t.Parallel()
 	nodes, parents := members(t, 2)
-	relay := open(t, func(c *follower.Config) {
-		c.Name, c.Listen, c.Key = "relay", "127.0.0.1:0", stream.DeriveKeys(secret, "rescind").RelayText()
-	}, parents[0])
+	relay := open(t, asRelay, parents[0])
 	pod := open(t, nil, relay.FollowAddr())
 	all, later := []checker{nodes[0], nodes[1], relay, pod}, tokenAt(time.Now().Add(time.Minute))
 	closed := make(chan struct{})
