@@ -68,7 +68,8 @@ func (r *recording) member(cfg cluster.Config) *cluster.Node {
 	r.t.Helper()
 	cfg.Name, cfg.Now, cfg.Logger, cfg.JoinTimeout = "n0", r.Now, quiet, 50*time.Millisecond
 	if cfg.Memory == nil {
-		cfg.Followers, cfg.Bootstrap = &cluster.Followers{Listen: "127.0.0.1:0"}, cfg.SharedLog == nil
+		cfg.Followers = &cluster.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}}
+		cfg.Bootstrap = cfg.SharedLog == nil
 	}
 	if cfg.Key == nil {
 		cfg.Key = recorded.Key
