@@ -179,6 +179,7 @@ func TestLargeFleetWithANewStoreWaitsForItsSeed(t *testing.T) {
 	t.Parallel()
 	d := sqltest.New(t, sqltest.Postgres)
 	pretendReplicas(t, d, fleet.LargeFrom)
+	admin(t, d, "DELETE FROM rescind_log") // The replica that made the tables has also created a list.
 	silent := must(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer silent.Close()
 

@@ -39,8 +39,7 @@ func TestMistakesLoseNothing(t *testing.T) {
 		fails("check the user, the password", poolOf(t, strings.Replace(d.URL(), "/"+d.Name, "/other", 1)))
 		otherKey := func(c *cluster.Config) { c.Key = bytes.Repeat([]byte{8}, 32) }
 		fails("RESCIND_CLUSTER_NAME", db, otherKey)
-		fails("gives up all logouts", db, otherKey)
-		fails("change the secret that signs the tokens", db, otherKey)
+		fails("logs all users out", db, otherKey)
 		other := must(tryOpen(t, db, otherKey, func(c *cluster.Config) { c.Cluster = "Rescind" }))(t)
 		if v := other.Check(tokenOf("kept")); v != rescind.Valid {
 			t.Errorf("in a cluster with another name, the token is %v", v)
@@ -66,7 +65,7 @@ func TestMistakesLoseNothing(t *testing.T) {
 			"WHERE cluster = 'rescind'")
 		_, err := tryOpen(t, db)
 		wantError(t, err, "a row cannot be decrypted")
-		_, cure, _ := strings.Cut(fmt.Sprint(err), "give them up: ")
+		_, cure, _ := strings.Cut(fmt.Sprint(err), "--database URL': ")
 		admin(t, d, cure)
 		open(t, d).wantRevoked(t, "kept")
 	})
