@@ -56,7 +56,7 @@ const (
 
 // RunLoad runs bench load. It puts an API under load and verifies every response.
 func RunLoad(ctx context.Context, args []string, r *report.Result) error {
-	s := loadSettings{access: fixture.RemoteAccess{Issuer: demoIssuer}, api: apiclient.Defaults()}
+	s := loadSettings{access: fixture.RemoteAccess{Issuer: fixture.DemoIssuer}, api: apiclient.Defaults()}
 	if err := s.parse(args, r); err != nil {
 		return err
 	}

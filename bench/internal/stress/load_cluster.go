@@ -60,7 +60,8 @@ func (c localCluster) site(ctx context.Context, f *fixture.Fixture) (*loadSite, 
 	s := &loadSite{paths: []string{checkPath, middlewarePath}, nodes: started.Nodes, link: started.Link}
 	for i, n := range s.nodes {
 		sessions, err := issuer.New(issuer.Config{
-			Issuer: demoIssuer, Keys: c.keys, Checker: n, Revoker: n, Logger: fixture.Quiet, AccessLifetime: time.Hour,
+			Issuer: fixture.DemoIssuer, Keys: c.keys, Checker: n, Revoker: n, Logger: fixture.Quiet,
+			AccessLifetime: time.Hour,
 		})
 		if err != nil {
 			return nil, err
@@ -99,9 +100,6 @@ func withHello(api http.Handler, v *token.Verifier) http.Handler {
 	})))
 	return mux
 }
-
-// demoIssuer is the issuer of 'rescind keys generate'.
-const demoIssuer = "https://demo.rescind.invalid"
 
 // runningSite connects to a cluster that the user has started, and waits until it is ready. Tokens are signed locally
 // with the issuer's keys, and revocations go to the nodes over HTTP.

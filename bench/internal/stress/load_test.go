@@ -102,7 +102,7 @@ func drive(t *testing.T, s *loadSite, awaitSpread func()) *driver {
 func spread(t *testing.T, senders []*cluster.Node, receivers ...*cluster.Node) func() {
 	return func() {
 		for i, sender := range senders {
-			marker := rescind.Key{Scope: rescind.ScopeJTI, Issuer: demoIssuer, ID: fmt.Sprint("marker-", i)}
+			marker := rescind.Key{Scope: rescind.ScopeJTI, Issuer: fixture.DemoIssuer, ID: fmt.Sprint("marker-", i)}
 			receipt, err := sender.Revoke(fixtures.PatientContext(t), rescind.Revocation{Key: marker}, rescind.AckLocal)
 			if err != nil {
 				t.Fatal(err)
@@ -196,7 +196,8 @@ func TestLoadOfARunningCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := fixture.RemoteAccess{
-		Issuer: demoIssuer, KeyFile: filepath.Join(dir, "issuer.jwks"), AdminTokenFile: filepath.Join(dir, "admin"),
+		Issuer: fixture.DemoIssuer, KeyFile: filepath.Join(dir, "issuer.jwks"),
+		AdminTokenFile: filepath.Join(dir, "admin"),
 	}
 	if err := keys.Save(c.KeyFile); err != nil {
 		t.Fatal(err)
