@@ -80,13 +80,13 @@ func (g *Guard) readersOf(iss string, isVouched bool) ([]token.TrustedIssuer, er
 
 // namesForAdmin implements hooks.Recorded.NamesOf.
 func (g *Guard) namesForAdmin(issuer string) hooks.Names {
-	facts := g.factsByName()
-	table, err := g.recorded.Read(facts.HasSeenToken)
+	known := g.factsByName()
+	table, err := g.recorded.Read(known.HasSeenToken)
 	switch {
 	case err != nil:
 		return issuertext.Unread()
 	case issuer != g.issuer.Get().Issuer:
 		return table.NamesOf(issuer)
 	}
-	return issuertext.FileForAdmin(facts, table)
+	return issuertext.FileForAdmin(known, table)
 }

@@ -90,11 +90,12 @@ func TestImportEndsTheTokensItCounts(t *testing.T) {
 			0, "3 lines, 2 revoked, 0 failed, 1 skipped"},
 		{"--scope jti", "\n1.23E+15\n" + s.token("kept", "a", 0) + "x\n", 1, "line 3: token was rejected"},
 		{"", `{"scope":"jti","id":"kept\r"}` + "\n" + `{"scope":"jti","id":"kept","iss":"app/"}` + "\n" +
-			`{"scope":"jti","id":"` + s.token("kept", "a", 0) + `"}`, 0, "0 revoked, 0 failed, 3 stored but matching no token"},
-		{"--iss app/", "jti\nkept\n", 1, "1 of the revocations match no token"},
-		{"--iss app/ --insist", "jti\nkept\n", 0, "1 stored but matching no token"},
+			`{"scope":"jti","id":"` + s.token("kept", "a", 0) + `"}`, 1, "3 lines, 0 revoked, 3 failed"},
+		{"--iss app/", "jti\nkept\n", 1, "iss is not trusted at this node"},
+		{"--iss app/ --insist", "jti\nkept\n", 1, "iss is not trusted at this node"},
 		{"", `["x", "y`, 1, ", 1 revoked"},
-		{"", "", 0, "0 lines, 0 revoked, 0 failed"},
+		{"", "", 1, "--allow-empty"},
+		{"--allow-empty", "", 0, "0 lines, 0 revoked, 0 failed"},
 	} {
 		s.revokeFile(c.flags, c.file, c.code, c.want)
 	}

@@ -39,7 +39,9 @@ func newEventSite(t *testing.T) *eventSite {
 func (s *eventSite) runNode(i int) {
 	s.t.Helper()
 	name := []string{"first", "second", "third"}[i]
-	settings := []string{"--node.name", name, "--data.dir", name, "--tokens.issuers", name + ".yaml", alone}
+	settings := []string{
+		"--node.name", name, "--data.dir", name, "--tokens.issuers", name + ".yaml", alone, firstDeployment(),
+	}
 	if i == 0 {
 		settings = append(settings, "--oauth.key-file", "oauth.jwks", "--oauth.issuer", "http://"+s.addrs[0],
 			"--events.receivers-file", "receivers.yaml")

@@ -30,7 +30,7 @@ func TestServeFollows(t *testing.T) {
 	for _, own := range [][]string{
 		{
 			"--node.name", "member", "--http.addr", member, "--cluster.key-file", "cluster.key", "--data.dir", "data",
-			"--follow.listen", memberFeed, "--tokens.issuers", "issuers.yaml", alone,
+			"--follow.listen", memberFeed, "--tokens.issuers", "issuers.yaml", alone, firstDeployment(),
 			"--issuer.url", "http://127.0.0.1:8081", "--issuer.keys-file", "issuer.jwks",
 		},
 		{

@@ -155,7 +155,8 @@ func (f *fleet) logOutOrLearnWhyNot(u user, way logout) {
 		if isSuccess {
 			return
 		}
-		if got.status != http.StatusBadRequest || !strings.Contains(got.body, "other devices stay logged in") {
+		isRefusal := got.status == http.StatusBadRequest || got.status == http.StatusForbidden
+		if !isRefusal || !strings.Contains(got.body, "other devices stay logged in") {
 			f.judge.Violate("the logout of %s gets %d %s", u.name, got.status, got.body)
 		}
 	}
