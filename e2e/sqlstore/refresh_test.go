@@ -53,6 +53,7 @@ func wantWait(t *testing.T, what string, write func()) {
 
 func guardOf(t *testing.T, node guard.Node, retry bool) *guard.Guard {
 	cfg := guard.Config{Secret: secret, Lifetime: time.Hour, RetryUntilUsed: retry, Logger: new(logbook).logger()}
+	cfg.AllowMissing = []string{"sid"}
 	g := must(guard.New(t.Context(), node, cfg))(t)
 	t.Cleanup(func() { g.Close() })
 	return g
