@@ -67,6 +67,10 @@ func TestMistakesLoseNothing(t *testing.T) {
 		wantError(t, err, "a row cannot be decrypted")
 		_, cure, _ := strings.Cut(fmt.Sprint(err), "--database URL': ")
 		admin(t, d, cure)
+		fails("rescind revoke --scope iss", db)
+
+		// The later rows come only from the failed starts, so the log is whole without them.
+		admin(t, d, strings.Replace(cure, "seq = ", "seq > ", 1))
 		open(t, d).wantRevoked(t, "kept")
 	})
 }

@@ -155,8 +155,7 @@ func (f databaseFlags) post(ctx context.Context, e Env, c change) (response, err
 
 	var answer response
 	answer.status, answer.body, err = list.Post(ctx, c.path, bytes.NewReader(body))
-	isStored := answer.status == http.StatusOK || answer.status == http.StatusCreated
-	if err == nil && isStored && c.endsAllTokens() {
+	if err == nil && answer.status == http.StatusCreated && c.endsAllTokens() {
 		err = closeGap(ctx, e, list)
 	}
 	if err != nil {
