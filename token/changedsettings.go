@@ -310,10 +310,8 @@ func (v *Verifier) WatchNames(ctx context.Context) {
 			v.renewMarkers(ctx, problems)
 			v.renewLinks(ctx)
 		}
-		select {
-		case <-ctx.Done():
+		if !v.awaitLinking(ctx, wait) {
 			return
-		case <-time.After(wait):
 		}
 	}
 }

@@ -22,6 +22,9 @@ import (
 // maxKeyLinks limits how many of an issuer's keys get a link.
 const maxKeyLinks = 4
 
+// maxUnlinked limits how many issuers wait for their first links. Further ones get them from renewLinks.
+const maxUnlinked = 64
+
 // linkWait limits renewLinks, which a shutdown waits for.
 const linkWait = time.Second
 
@@ -97,10 +100,17 @@ func (v *Verifier) keepsLinks() bool {
 }
 
 // linksFor returns the link that must precede r, a revocation of t, if all tokens of t have been ended before. The
-// other links can wait for renewLinks.
+// other links must not fail or slow a logout, so it asks WatchNames to store them.
 func (v *Verifier) linksFor(t *trusted, r rescind.Revocation) (missing []rescind.Revocation) {
 	if !v.keepsLinks() || r.Key.Validate() != nil || r.Scope == rescind.ScopeIss {
 		return nil
+	}
+
+	if _, isNoticed := v.naming.noticed.LoadOrStore(t.Issuer, true); !isNoticed {
+		select {
+		case v.naming.unlinked <- t.Issuer:
+		default:
+		}
 	}
 
 	for _, f := range t.holdings.Explain(rescind.Token{Issuer: t.Issuer}) {
@@ -114,6 +124,33 @@ func (v *Verifier) linksFor(t *trusted, r rescind.Revocation) (missing []rescind
 	return missing
 }
 
+// awaitLinking waits for d, and meanwhile links the issuers that get records. It reports whether ctx is still alive.
+func (v *Verifier) awaitLinking(ctx context.Context, d time.Duration) bool {
+	elapsed := time.After(d)
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-elapsed:
+			return true
+		case issuer := <-v.naming.unlinked:
+			v.linkFirst(ctx, issuer)
+		}
+	}
+}
+
+// linkFirst stores the links of an issuer whose first record may still be on its way.
+func (v *Verifier) linkFirst(ctx context.Context, issuer string) {
+	ctx, cancel := context.WithTimeout(ctx, settleWait)
+	defer cancel()
+
+	c := v.newComparison(v.trust.Load())
+	handles, bits := c.linkedHandles()[issuer], c.bits(issuer)
+	if t := c.trust.issuers[issuer]; t != nil && !c.isLinked(handles, bits) {
+		c.storeLinks(ctx, t, bits, handles)
+	}
+}
+
 // renewLinks implements hooks.Verifier.RenewLinks. The next call repeats what has failed.
 func (v *Verifier) renewLinks(ctx context.Context) {
 	if !v.keepsLinks() {
@@ -123,12 +160,14 @@ func (v *Verifier) renewLinks(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, linkWait)
 	defer cancel()
 
+	v.naming.noticed.Clear()
 	c := v.newComparison(v.trust.Load())
 	handles := c.linkedHandles()
 	for _, t := range c.trust.issuers {
 		for _, issuer := range t.issuerNames {
 			if bits := c.bits(issuer.name); c.held[bits].Records > 0 {
-				v.storeLinks(ctx, t, bits, handles[t.Issuer])
+				c.storeLinks(ctx, t, bits, handles[t.Issuer])
+				c.renewClaims(ctx, t, issuer.name)
 			}
 		}
 	}
@@ -172,21 +211,26 @@ func (c *comparison) linkQuietNames(ctx context.Context) {
 
 func (c *comparison) hasLinkedOrphan(handle string) bool {
 	for bits := range c.orphans {
-		if c.isLinked([]string{handle}, bits) {
+		if c.isTied([]string{handle}, bits) {
 			return true
 		}
 	}
 	return false
 }
 
-func (v *Verifier) storeLinks(ctx context.Context, t *trusted, bits uint32, handles []string) {
+func (c *comparison) storeLinks(ctx context.Context, t *trusted, bits uint32, handles []string) {
+	mustLast := c.holdsAnyBan()
 	for _, handle := range handles {
 		key := link(handle, bits)
-		if !v.isDue(t, marker{Key: key}) {
-			continue
+		var err error
+		if c.isDue(t, marker{Key: key}) {
+			err = c.storeOwn(ctx, rescind.Revocation{Key: key})
 		}
-		if err := v.storeOwn(ctx, rescind.Revocation{Key: key}); err != nil {
-			v.config.Logger.Debug("could not store the link of an issuer's name", "iss", t.Issuer, "error", err)
+		if err == nil && mustLast && c.isOld(key) {
+			err = c.storeLasting(ctx, key, c.nextDate(key))
+		}
+		if err != nil {
+			c.config.Logger.Debug("could not store the link of an issuer's name", "iss", t.Issuer, "error", err)
 			return
 		}
 	}

@@ -40,6 +40,9 @@ type naming struct {
 	isLogged  atomic.Bool // The refusal has been logged.
 
 	inherits atomic.Bool // The verifier is a follower's, and its parent has stated its settings.
+
+	unlinked chan string // The names of issuers that are about to get a record, for WatchNames.
+	noticed  sync.Map    // The names that have been sent to unlinked since the last renewal.
 }
 
 // requireNames implements hooks.Verifier.RequireNames.
@@ -119,7 +122,8 @@ type comparison struct {
 	orphans map[uint32]rescind.Holding
 	past    func() hooks.Past
 
-	due []rescind.Revocation // These records make a permitted change safe.
+	due       []rescind.Revocation // These records make a permitted change safe.
+	dueClaims []claimLinks
 }
 
 func (v *Verifier) newComparison(trust *trust) *comparison {
@@ -232,7 +236,7 @@ func (c *comparison) formerNames(t *trusted) map[uint32]string {
 
 	former := map[uint32]string{}
 	for bits := range c.orphans {
-		if c.isLinked(handles, bits) {
+		if c.isTied(handles, bits) {
 			former[bits] = ""
 		}
 	}
@@ -252,7 +256,8 @@ func (c *comparison) isNew(t *trusted) bool {
 	isInUse := func(issuer issuerName) bool {
 		bits := c.bits(issuer.name)
 		wasTrusted := c.old != nil && c.old.names.exact[issuer.name] != nil
-		return wasTrusted || c.holdsUse(bits) || c.isLinked(c.keyHandles(t), bits)
+		handles := c.keyHandles(t)
+		return wasTrusted || c.holdsUse(bits) || c.isLinked(handles, bits) || c.keptItsKey(handles, bits)
 	}
 	return !c.hasParentsSettings() && !c.past().IsEstablished && !slices.ContainsFunc(t.issuerNames, isInUse)
 }
@@ -290,8 +295,14 @@ func (c *comparison) checkClaims(t *trusted) error {
 		bits := c.bits(issuer.name)
 		held, end := c.held[bits], c.endOf(t, bits)
 		for _, s := range namingSettings {
-			markers := c.held[c.bits(names.Beside(issuer.name, s.name))]
-			if !s.namesHolder() || markers.Records == 0 || c.hasLatestMarker(t, issuer.name, s, markers) {
+			if !s.namesHolder() {
+				continue
+			}
+			value := strings.Join(s.values(t), "")
+			if links := s.links(bits, value); !c.isLatest(links) {
+				c.dueClaims = append(c.dueClaims, links)
+			}
+			if c.hasLatestClaim(t, issuer.name, s) {
 				continue
 			}
 
@@ -304,7 +315,7 @@ func (c *comparison) checkClaims(t *trusted) error {
 					"would not apply here; use that value in every program, or first lift all bans and end all tokens with "+
 					"'rescind revoke --scope iss'", t.Issuer, s.name)
 			}
-			c.due = append(c.due, rescind.Revocation{Key: s.markerKey(issuer.name, strings.Join(s.values(t), ""))})
+			c.due = append(c.due, rescind.Revocation{Key: s.markerKey(issuer.name, value)})
 		}
 	}
 	return nil
@@ -426,6 +437,14 @@ func (c *comparison) settle() error {
 		}
 		if err := c.storeOwn(ctx, r); err != nil {
 			return fmt.Errorf("store the change of an issuer's settings: %w", err)
+		}
+	}
+	for _, links := range c.dueClaims {
+		if c.past().IsHelper {
+			break
+		}
+		if err := c.storeClaim(ctx, links); err != nil {
+			return fmt.Errorf("store the change of an issuer's claim: %w", err)
 		}
 	}
 	c.linkQuietNames(ctx)

@@ -267,6 +267,49 @@ func TestABanKeepsItsClaim(t *testing.T) {
 	})
 }
 
+func TestABanKeepsItsNameAndClaimThroughALongStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := rescindtest.NewNode(time.Now)
+		h, quiet := &history{T: t, node: node}, &history{T: t, node: node}
+		byID := entry("a")
+		byID.SubjectClaim = "id"
+		stop := func() {
+			for _, each := range []*history{h, quiet} {
+				hooks.Of(each.Verifier).RenewLinks(t.Context())
+				each.service = service{}
+			}
+			time.Sleep(1000 * 24 * time.Hour)
+		}
+
+		h.use(byID)
+		quiet.use(entry("quiet"))
+		h.store(logout.Suspend, rescind.ScopeSub, "a", "7")
+		stop()
+		h.wantRefusal("subject-claim", entry("a"))
+		h.wantRefusal("has bans", entry("new"))
+		quiet.use(entry("quiet"))
+
+		h.use(byID)
+		h.store(logout.Reinstate, rescind.ScopeSub, "a", "7")
+		h.store(logout.Revoke, rescind.ScopeIss, "a", "")
+		h.use(entry("a"))
+		h.store(logout.Suspend, rescind.ScopeSub, "a", "eve")
+		stop()
+		h.use(entry("a"))
+	})
+}
+
+func TestARenameIsNoticedAfterAKillThatFollowsTheFirstLogout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &history{T: t, node: rescindtest.NewNode(time.Now)}
+		h.use(entry("old"))
+		h.store(logout.Revoke, rescind.ScopeSID, "old", "phone")
+		h.watchFor(t, time.Millisecond)
+		h.service = service{}
+		h.wantRefusal("issuer-aliases", entry("new"))
+	})
+}
+
 func TestNoTokenPassesBeforeTheComparison(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &history{T: t, node: rescindtest.NewNode(time.Now)}
