@@ -47,13 +47,18 @@ func (s *Set) Suspensions(now rescind.Millis) (n int) {
 		w := &s.writers[shard]
 		w.mu.Lock()
 		for subject := range w.decisions.suspended {
-			if s.Decision(subject).SuspendsAt(now) {
+			if s.isSuspendedUser(subject, now) {
 				n++
 			}
 		}
 		w.mu.Unlock()
 	}
 	return n
+}
+
+// isSuspendedUser leaves out the suspensions under the name of Rescind's own records, which stand for no user.
+func (s *Set) isSuspendedUser(subject rescind.Digest, now rescind.Millis) bool {
+	return subject.Issuer() != s.creation.Issuer() && s.Decision(subject).SuspendsAt(now)
 }
 
 // AnySuspended reports whether some subject is suspended at now.
@@ -71,7 +76,7 @@ func (s *Set) anySuspendedIn(shard int, now rescind.Millis) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for subject := range w.decisions.suspended {
-		if s.Decision(subject).SuspendsAt(now) {
+		if s.isSuspendedUser(subject, now) {
 			return true
 		}
 	}

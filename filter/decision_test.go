@@ -47,3 +47,15 @@ func TestDecisionAloneRefusesItsSubject(t *testing.T) {
 		t.Error("a subject counts as suspended after all were reinstated")
 	}
 }
+
+func TestRescindsOwnSuspensionsCountNoUser(t *testing.T) {
+	const now = rescind.Millis(1_798_286_400_000)
+	s := New(Options{Key: [32]byte{1}})
+	loader := s.NewLoader(func(rescind.Record) {})
+	link := s.Digest(rescind.Key{Scope: rescind.ScopeSub, Issuer: recordfmt.RetiredKeyIssuer, ID: "link"})
+	loader.Add(recordfmt.Decision{Subject: link, Kind: recordfmt.Suspend, Stamp: now, End: now + 60_000}.Record())
+	loader.Flush()
+	if got := s.Suspensions(now); got != 0 || s.AnySuspended(now) {
+		t.Errorf("%d users count as suspended, want none", got)
+	}
+}
