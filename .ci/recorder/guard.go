@@ -58,7 +58,9 @@ var (
 func useGuard(node *cluster.Node, store string) {
 	guardMu.Lock()
 	defer guardMu.Unlock()
-	g := must(guard.New(ctx, node, guard.Config{Secret: guardSecret, Lifetime: lifetime, Logger: quiet}))
+	g := must(guard.New(ctx, node, guard.Config{
+		Secret: guardSecret, Lifetime: lifetime, AllowMissing: []string{"sid"}, Logger: quiet,
+	}))
 	defer g.Close()
 	issuedAt = time.Now().Truncate(time.Second)
 	var tokens guardTokens

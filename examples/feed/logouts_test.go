@@ -101,7 +101,7 @@ func logOutOne(t *testing.T, node *cluster.Node, issuer, userClaim, jti string, 
 	secret := []byte("Zr8Kq2Vb6Nx1Ld5Tf9Hs3Wc7Jm0Gp4Ye")
 	g, err := guard.New(t.Context(), node, guard.Config{
 		Secret: secret, Lifetime: time.Hour, UserClaim: userClaim, Issuer: token.TrustedIssuer{Issuer: issuer},
-		Logger: slog.New(slog.DiscardHandler),
+		Logger: slog.New(slog.DiscardHandler), AllowMissing: []string{"sub", "sid"},
 	})
 	if err != nil {
 		t.Fatal(err)

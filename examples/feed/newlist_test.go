@@ -7,14 +7,12 @@ import (
 
 	"rescind/cluster"
 	"rescind/follow/stream"
-	"rescind/internal/testing/fixtures"
 )
 
 func TestReaderRefusesTokensThatAreOlderThanTheList(t *testing.T) {
 	key := []byte(strings.Repeat("k", 32))
 	n, err := cluster.Open(t.Context(), cluster.Config{
 		DataDir: t.TempDir(), Cluster: "shop", Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
-		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/c2sp/wycheproof"
 	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestWycheproofHS256: the keys and headers of the valid vectors open a node. Their payloads
@@ -34,8 +36,10 @@ func TestWycheproofHS256(t *testing.T) {
 			continue
 		}
 		key, at := must(b64.DecodeString(group.Private.K)), unused(1)[0]
-		serve(t, at, `tokens: {issuers: [{issuer: wycheproof, algorithms: [HS256], hs256-secret-file: %q}]}`,
-			file(t, "%s", key))
+		serve(t, at, `
+store: {empty-until: %q} # The tokens have no iat.
+tokens: {issuers: [{issuer: wycheproof, algorithms: [HS256], hs256-secret-file: %q}]}
+`, fixtures.EmptyUntilText(), file(t, "%s", key))
 		want := func(raw string, status int) {
 			checked := call("GET", at.String()+"/v1/check", "Bearer "+raw, "")
 			told := call("POST", at.String()+"/oauth2/introspect", "Bearer "+adminToken, "token="+url.QueryEscape(raw))

@@ -342,6 +342,8 @@ func (r *rig) openReplica() App {
 
 	guardConfig := GuardConfig(db, accessSecret, refreshSecret)
 	guardConfig.Logger = slog.New(slog.DiscardHandler)
+	firstDeployment := map[string]string{"RESCIND_STORE_EMPTY_UNTIL": fixtures.EmptyUntilText()}
+	guardConfig.Getenv = func(name string) string { return firstDeployment[name] }
 	g, err := sqlguard.Open(r.Context(), guardConfig)
 	check(r, err)
 	r.Cleanup(func() { g.Close() })
