@@ -32,9 +32,9 @@ generate:
 	go test ./internal/wiring/config -run '^TestReference' -update-reference
 	go test ./internal/testing/repository -run '^Test(AliasesOfCluster|API)$$' -update-api
 	go test ./cmd/node -run '^TestReferenceOf' -update-reference
-	go test ./httpapi -run '^TestMetricsAreDocumented$$' -update-metrics
-	go test ./httpapi/diagnosis -run '^TestReferencePage$$' -update-reference
-	go test ./httpapi/feed -run '^TestTokenVectors$$' -update-vectors
+	go test ./internal/server/httpapi -run '^TestMetricsAreDocumented$$' -update-metrics
+	go test ./internal/server/diagnosis -run '^TestReferencePage$$' -update-reference
+	go test ./internal/server/feed -run '^TestTokenVectors$$' -update-vectors
 	page=$$(.ci/packaging/licences) && printf '%s\n' "$$page" >docs/reference/licences.md
 	go test ./internal/testing/manual -run '^Test(FrameworksPage|HTTPPage|ProblemsPage|Runbooks|PerformancePage)' \
 		-update-reference

@@ -15,7 +15,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/follow/follower"
-	"rescind/httpapi/metrics"
+	"rescind/internal/server/metrics"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"

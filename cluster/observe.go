@@ -35,7 +35,7 @@ func (n *Node) ClocksAhead() time.Duration { return n.engine().ClocksAhead() }
 func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.engine().Digest(k) }
 
 // Feed returns the feed that this node's followers read, and the tokens that allow programs to read it over HTTP
-// ([rescind/httpapi/feed]). The feed is nil if Config.Followers is nil.
+// ([rescind/internal/server/feed]). The feed is nil if Config.Followers is nil.
 func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.engine().Feed() }
 
 // FollowAddr returns the address that followers connect to, or "" if Config.Followers is nil.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"rescind/gossip/internal/count"
-	"rescind/gossip/internal/survey"
 	"rescind/gossip/internal/wire"
+	"rescind/internal/protocol/survey"
 )
 
 // A node with Config.Memory must know who else is running. Package count has the rules, and this file connects it to

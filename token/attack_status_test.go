@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/tokens/statuslist"
 	"rescind/token/internal/strict"
-	"rescind/token/statuslist"
 )
 
 // refusedList asserts that a list is not taken, and so says nothing: neither

@@ -13,9 +13,9 @@ import (
 	"rescind"
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/retry"
+	"rescind/internal/tokens/statuslist"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
-	"rescind/token/statuslist"
 )
 
 // TypeStatusList is the typ of Status List Tokens.

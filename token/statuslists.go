@@ -16,8 +16,8 @@ import (
 
 	"rescind"
 	"rescind/internal/network/netpolicy"
+	"rescind/internal/tokens/statuslist"
 	"rescind/token/jwks"
-	"rescind/token/statuslist"
 )
 
 const (

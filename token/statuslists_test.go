@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/tokens/statuslist"
 	"rescind/token/internal/strict"
 	"rescind/token/internal/tokentest"
 	"rescind/token/jwks"
-	"rescind/token/statuslist"
 )
 
 // listAt is a list in the tests' allowed place.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/tokens/statuslist"
 	"rescind/token/jwks"
-	"rescind/token/statuslist"
 )
 
 // streamsEndWithin is the promised delay between a change and the end of the streams that it concerns.

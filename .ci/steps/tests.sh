@@ -77,10 +77,10 @@ races() {
 other_races() {
   local code=0 covered='engine|network/seal|replica|freshness|lease|sessionstore|storage/sqldb|storage/sqllog'
   race_test -parallel 6 ./internal/engine || code=1
-  race_test -parallel 2 ./follow/follower/integration || code=1
+  race_test -parallel 2 ./cmd/internal/followers || code=1
   # These tests open thousands of damaged folders, each in the same way as far as goroutines go.
   local damage='^Test(PowerCutAtEveryStep|FlippedBitIsFoundOrHarmless|TornLog)$'
-  race_test -skip "$damage" ./filter ./cluster ./cmd/node/internal/blacklist ./httpapi/... ./token/... \
+  race_test -skip "$damage" ./filter ./cluster ./cmd/node/internal/blacklist ./internal/server/httpapi/... ./token/... \
     $(go list ./internal/... | grep -vxE "rescind/internal/($covered)") || code=1
   race_test ./cmd/node/internal/database || code=1
   (cd e2e && race_test -parallel 6 ./sqlstore) || code=1
@@ -127,7 +127,7 @@ fuzz_one() { # FOLDER TARGET TIME
 
 # model explores all configurations of the protocol of named members: about an hour, and over
 # 5 GB. What go test work explores takes seconds.
-model() { go test ./gossip/model -timeout 90m -v -model.full; }
+model() { go test ./internal/testing/model -timeout 90m -v -model.full; }
 
 # spin_models checks the models in internal/testing/models. Each rule must hold, and each weakened variant must be
 # refuted, which shows that the model can find a bug.

@@ -5,7 +5,7 @@ import (
 	"net"
 	"strings"
 
-	"rescind/httpapi/dashboard"
+	"rescind/internal/server/dashboard"
 )
 
 // nodesInCommands is how many nodes the guide's commands ask at most, so that its lines stay within 100 columns.

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 
 	"rescind/cmd/node/internal/server"
-	"rescind/httpapi/forwardauth"
-	"rescind/httpapi/provider"
+	"rescind/internal/server/forwardauth"
+	"rescind/internal/server/provider"
 	"rescind/internal/wiring/config"
 	"rescind/token"
 )

@@ -335,7 +335,7 @@ func (o openAPI) items() (items []openAPI) {
 // listRoutes lists every route with its parameters, status codes, headers, JSON members and enumerated values.
 func (s *surface) listRoutes() {
 	var document any
-	if err := json.Unmarshal(s.read("httpapi/openapi.json"), &document); err != nil {
+	if err := json.Unmarshal(s.read("internal/server/httpapi/openapi.json"), &document); err != nil {
 		s.t.Fatal(err)
 	}
 	paths := openAPI{document, document}.at("paths")

@@ -24,7 +24,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/guard"
 	"rescind/guard/sqlguard"
-	"rescind/httpapi"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"

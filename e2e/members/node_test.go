@@ -14,7 +14,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/cmd/node/e2e/internal/launch"
-	"rescind/httpapi/diagnosis"
+	"rescind/internal/server/diagnosis"
 	"rescind/internal/testing/fixtures"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind/cluster"
-	"rescind/httpapi/forwardauth"
+	"rescind/internal/server/forwardauth"
 	"rescind/internal/testing/fixtures"
 )
 

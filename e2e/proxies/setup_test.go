@@ -13,9 +13,9 @@ import (
 
 	"rescind/cluster"
 	"rescind/cmd/node/e2e/internal/launch"
-	"rescind/httpapi"
-	"rescind/httpapi/extauthz"
-	"rescind/httpapi/forwardauth"
+	"rescind/internal/server/extauthz"
+	"rescind/internal/server/forwardauth"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )

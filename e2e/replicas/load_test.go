@@ -19,7 +19,7 @@ import (
 
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/cmd/node/e2e/internal/site"
-	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/embedded"
 )
 
 var loadFor = flag.Duration("rollouts.load", 0, "run TestAddJetStreamUnderLoad, with load for this long")

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"rescind/cmd/node/e2e/internal/site"
-	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/embedded"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )

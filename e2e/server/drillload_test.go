@@ -13,7 +13,7 @@ import (
 	"rescind/cmd/node/e2e/internal/judge"
 	"rescind/cmd/node/e2e/internal/site"
 	"rescind/gossip"
-	"rescind/httpapi/admin"
+	"rescind/internal/server/admin"
 )
 
 // drillLoad logs tokens out and checks tokens at every node. The judge hears each check together with the staleness

@@ -15,7 +15,7 @@ import (
 
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/cmd/node/e2e/internal/site"
-	"rescind/httpapi/dashboard"
+	"rescind/internal/server/dashboard"
 )
 
 var phoneWindow = window{width: 390, height: 720}

@@ -15,9 +15,9 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/gossip/transport/embedded"
-	"rescind/httpapi/diagnosis"
 	"rescind/internal/fleet"
+	"rescind/internal/network/embedded"
+	"rescind/internal/server/diagnosis"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )

@@ -19,7 +19,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/follow/stream"
-	"rescind/httpapi"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/issuer"

@@ -12,7 +12,7 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/stream"
-	"rescind/httpapi/feed"
+	"rescind/internal/server/feed"
 )
 
 type feedNode struct {

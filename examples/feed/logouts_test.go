@@ -18,7 +18,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/stream"
 	"rescind/guard"
-	"rescind/httpapi"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )

@@ -13,7 +13,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/follow/stream"
-	"rescind/httpapi"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestTokenVectorsInPython runs the vectors that httpapi/feed runs against the node.
+// TestTokenVectorsInPython runs the vectors that internal/server/feed runs against the node.
 func TestTokenVectorsInPython(t *testing.T) {
 	needPython(t)
 	out, err := exec.CommandContext(t.Context(), python, "-B", "-c", `

@@ -14,8 +14,8 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 
 	"rescind/cluster"
-	"rescind/httpapi"
-	"rescind/httpapi/ssf"
+	"rescind/internal/server/httpapi"
+	"rescind/internal/server/ssf"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/signing"

@@ -20,7 +20,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/embedded"
 	"rescind/token/issuer"
 )
 

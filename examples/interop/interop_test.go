@@ -16,8 +16,8 @@ import (
 	"golang.org/x/oauth2"
 
 	"rescind/cluster"
-	"rescind/httpapi"
-	"rescind/httpapi/forwardauth"
+	"rescind/internal/server/forwardauth"
+	"rescind/internal/server/httpapi"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"

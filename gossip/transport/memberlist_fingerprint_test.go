@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"rescind/gossip/internal/survey"
+	"rescind/internal/protocol/survey"
 )
 
 func TestOnlyAnotherNameAndKeyMakeAnotherCluster(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/embedded"
 	"rescind/internal/testing/fixtures"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"rescind/gossip/internal/survey"
 	"rescind/internal/network/netpolicy"
+	"rescind/internal/protocol/survey"
 	"rescind/internal/retry"
 )
 

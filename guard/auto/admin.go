@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"rescind/httpapi"
-	"rescind/httpapi/forwardauth"
 	"rescind/internal/network/admission"
+	"rescind/internal/server/forwardauth"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/wiring/startup"
 	"rescind/token"
 )

@@ -19,8 +19,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/gossip/transport/embedded"
 	"rescind/guard"
+	"rescind/internal/network/embedded"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
 	"rescind/internal/wiring/startup"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"rescind/httpapi/ssf"
+	"rescind/internal/server/ssf"
 )
 
 func TestNoDiskRefusesADataDirectory(t *testing.T) {

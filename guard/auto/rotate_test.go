@@ -11,8 +11,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/gossip/transport/embedded"
 	"rescind/guard"
+	"rescind/internal/network/embedded"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )

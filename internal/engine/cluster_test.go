@@ -18,7 +18,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/embedded"
 	"rescind/internal/network/seal"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"

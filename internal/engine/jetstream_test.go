@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/embedded"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"

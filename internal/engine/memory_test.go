@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/embedded"
 	"rescind/internal/testing/fixtures"
 )
 

@@ -19,8 +19,8 @@ import (
 
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
-	"rescind/httpapi"
-	"rescind/httpapi/extauthz"
+	"rescind/internal/server/extauthz"
+	"rescind/internal/server/httpapi"
 )
 
 // maxRepeats bounds how often each token is sent in a round: a request takes a hundred times a verification.

@@ -14,7 +14,7 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/cluster"
-	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/embedded"
 )
 
 // oneTimeToken returns a token that lives long enough for a measurement.

@@ -18,7 +18,7 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
 	"rescind/cluster"
-	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/embedded"
 	"rescind/internal/recordfmt"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/gossip/gossiptest"
+	"rescind/internal/testing/gossiptest"
 )
 
 // RunSimulate checks the replication core's guarantees in many fault simulations, and then shows how the propagation

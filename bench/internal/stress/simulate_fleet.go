@@ -10,8 +10,8 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/gossip"
-	"rescind/gossip/gossiptest"
 	"rescind/internal/recordfmt"
+	"rescind/internal/testing/gossiptest"
 )
 
 // These parameters of the simulated fleet come from measurements and from the design.

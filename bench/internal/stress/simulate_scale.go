@@ -8,7 +8,7 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/gossip"
-	"rescind/gossip/gossiptest"
+	"rescind/internal/testing/gossiptest"
 )
 
 // scale shows the propagation delay for each size, transport and loss, from real cores where the cluster is small

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/internal/survey"
 	"rescind/gossip/internal/wire"
+	"rescind/internal/protocol/survey"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/internal/survey"
+	"rescind/internal/protocol/survey"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/gossip/internal/survey"
+	"rescind/internal/protocol/survey"
 )
 
 // usualAnswerLimit is the number of addresses to which Route 53 and Cloud Map limit an answer.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/internal/survey"
+	"rescind/internal/protocol/survey"
 )
 
 // Once a list runs, only members count, as in the keep-majority rule of Akka's split brain resolver. A member is a

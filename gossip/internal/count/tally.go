@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"rescind/gossip/internal/survey"
+	"rescind/internal/protocol/survey"
 )
 
 // tally sorts the known peers and the seed addresses into reached, gone and silent. A replica counts once, whatever its

@@ -52,13 +52,13 @@ type (
 )
 
 const httpIntroduction = `
-This page is generated from [openapi.json](../../httpapi/openapi.json), which every node also serves. Errors are
+This page is generated from [openapi.json](../../internal/server/httpapi/openapi.json), which every node also serves. Errors are
 [problems](problems.md). Times are written as RFC 3339, and may be sent as RFC 3339 or Unix seconds.
 `
 
 func TestHTTPPage(t *testing.T) {
 	var api openAPI
-	if err := json.Unmarshal([]byte(read(t, "httpapi/openapi.json")), &api); err != nil {
+	if err := json.Unmarshal([]byte(read(t, "internal/server/httpapi/openapi.json")), &api); err != nil {
 		t.Fatal(err)
 	}
 	common := api.commonErrors()

@@ -37,21 +37,21 @@ var layers = map[string][]string{
 	"cmd":                        {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard"},
 	"bench":                      {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard", "cmd"},
 
-	"gossip/gossiptest": {"filter"},
-	"internal/testing":  {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
+	"internal/testing/gossiptest": {"filter"},
+	"internal/testing":            {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 
 	"internal/testing/recorded": {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard"},
 }
 
 // forbidden lists dependencies that embedders of a package must not get.
 var forbidden = map[string][]string{
-	"rescind/token":            {"google.golang.org/grpc", "github.com/nats-io", "rescind/internal/storage"},
-	"rescind/cluster":          {"google.golang.org/grpc", "github.com/nats-io/nats-server"},
-	"rescind/httpapi":          {"google.golang.org/grpc", "github.com/nats-io/nats-server"},
-	"rescind/httpapi/extauthz": {"rescind/cluster"},
-	"rescind/gossip":           {"rescind/gossip/transport", "rescind/internal/storage"},
-	"rescind/gossip/transport": {"rescind/gossip/internal/wire"},
-	"rescind/gossip/model":     {"rescind"},
+	"rescind/token":                    {"google.golang.org/grpc", "github.com/nats-io", "rescind/internal/storage"},
+	"rescind/cluster":                  {"google.golang.org/grpc", "github.com/nats-io/nats-server"},
+	"rescind/internal/server/httpapi":  {"google.golang.org/grpc", "github.com/nats-io/nats-server"},
+	"rescind/internal/server/extauthz": {"rescind/cluster"},
+	"rescind/gossip":                   {"rescind/gossip/transport", "rescind/internal/storage"},
+	"rescind/gossip/transport":         {"rescind/gossip/internal/wire"},
+	"rescind/internal/testing/model":   {"rescind"},
 	"rescind/guard/auto": {
 		"google.golang.org/grpc", "github.com/nats-io/nats-server", "github.com/spf13/cobra", "go.opentelemetry.io/otel/sdk",
 	},
@@ -107,7 +107,7 @@ func TestImportsPointOneWay(t *testing.T) {
 			if isForbidden || !mayReach(path, dep) {
 				t.Errorf("%s reaches %s", path, dep)
 			}
-			isFixture := within(dep, "rescind/internal/testing") || dep == "rescind/httpapi/internal/apitest"
+			isFixture := within(dep, "rescind/internal/testing") || dep == "rescind/internal/testing/apitest"
 			if isFixture && !isTestSupport(path) {
 				t.Errorf("%s links the test fixture %s", path, dep)
 			}
@@ -133,7 +133,7 @@ func TestEmbeddersLinkLittle(t *testing.T) {
 		{"a replica without a disk", []string{"-tags=rescind_nodisk", "./guard/auto"}, 37,
 			[]string{"pebble", "sentry", "zstd"}},
 		{"a replica with gossip and NATS", []string{"./guard/gossipguard"}, 29,
-			[]string{"pebble", "prometheus", "rescind/cluster", "httpapi/admin", "httpapi/dashboard", "storage/sharedlog"}},
+			[]string{"pebble", "prometheus", "rescind/cluster", "internal/server/admin", "internal/server/dashboard", "storage/sharedlog"}},
 		{"a replica with metrics", []string{"./guard/gossipguard", "./guard/guardmetrics"}, 37,
 			[]string{"pebble", "rescind/cluster"}},
 		{"a replica with only a database", []string{"./guard/sqlguard"}, 11,
@@ -142,7 +142,7 @@ func TestEmbeddersLinkLittle(t *testing.T) {
 		{"a follower", []string{"./follow/follower", "./token", "./guard"}, 12,
 			[]string{"pebble", "memberlist", "nats", "rescind/gossip"}},
 		{"a follower with metrics", []string{"./guard/followguard", "./guard/guardmetrics"}, 20,
-			[]string{"pebble", "memberlist", "nats", "rescind/httpapi"}},
+			[]string{"pebble", "memberlist", "nats", "rescind/internal/server/httpapi"}},
 	} {
 		args := []string{"list", "-deps", "-f", "{{with .Module}}{{.Path}} {{$.ImportPath}}{{end}}"}
 		list := exec.Command("go", append(args, c.args...)...)
@@ -175,19 +175,19 @@ var linkPebble = []struct {
 	packages []string
 }{
 	{"They test the data directory, or what a member does with it.", []string{
-		"internal/storage/diskstore", "internal/engine", "gossip/gossiptest",
+		"internal/storage/diskstore", "internal/engine", "internal/testing/gossiptest",
 	}},
 	{"They test the code that offers every store.", []string{
 		"cluster", "guard/auto", "internal/wiring/startup", "cmd/node", "cmd/node/internal/server",
 	}},
-	{"They restart a follower's parent on its disk.", []string{"follow/follower/integration", "guard/followguard"}},
+	{"They restart a follower's parent on its disk.", []string{"cmd/internal/followers", "guard/followguard"}},
 	{"They run members with disks and with JetStream against NATS servers.", []string{"internal/testing/natstest"}},
 	{"They measure members or commits on real disks.", []string{"bench/...", "internal/storage/sharedlog"}},
 	{"They print the values of every public package.", []string{"internal/testing/leaks"}},
-	{"They test the outbox of security events on a disk.", []string{"httpapi/ssf"}},
+	{"They test the outbox of security events on a disk.", []string{"internal/server/ssf"}},
 	{"They import httpapi, whose released Config names package ssf, and ssf.OpenLog opens Pebble.", []string{
-		"httpapi", "httpapi/access", "httpapi/admin", "httpapi/extauthz", "httpapi/forwardauth", "httpapi/metrics",
-		"httpapi/oauth", "httpapi/provider", "httpapi/revoke", "httpapi/sessions", "httpapi/statuslist",
+		"httpapi", "internal/server/access", "internal/server/admin", "internal/server/extauthz", "internal/server/forwardauth", "internal/server/metrics",
+		"internal/server/oauth", "internal/server/provider", "internal/server/revoke", "internal/server/sessions", "internal/server/statuslist",
 	}},
 }
 

@@ -5,7 +5,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"rescind/httpapi/access"
+	"rescind/internal/server/access"
 )
 
 // clientFields are the fields of an entry of oauth.clients-file.

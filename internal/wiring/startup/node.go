@@ -11,9 +11,9 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/httpapi"
-	"rescind/httpapi/ssf"
 	"rescind/internal/engine/drivers"
+	"rescind/internal/server/httpapi"
+	"rescind/internal/server/ssf"
 	"rescind/internal/storage/durable"
 	"rescind/internal/wiring/config"
 )

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"rescind/httpapi/admin"
+	"rescind/internal/server/admin"
 )
 
 // explain asks why a token is accepted or refused, and prints it step by step and

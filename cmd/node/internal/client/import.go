@@ -16,7 +16,7 @@ import (
 
 	"rescind"
 	"rescind/cmd/node/internal/blacklist"
-	"rescind/httpapi/admin"
+	"rescind/internal/server/admin"
 	"rescind/internal/telemetry"
 	"rescind/token"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rescind/httpapi/admin"
+	"rescind/internal/server/admin"
 )
 
 // describeQuorum returns one line about the majority that the node needs. v.Quorum must not be nil.

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"rescind"
-	"rescind/httpapi/revoke"
 	"rescind/internal/problem"
+	"rescind/internal/server/revoke"
 )
 
 // printReceipt prints r as a table. done is the first word, such as "revoked".

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/httpapi/admin"
+	"rescind/internal/server/admin"
 	"rescind/internal/testing/fixtures"
 )
 

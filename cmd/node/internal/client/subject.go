@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"rescind/cmd/node/internal/visit"
-	"rescind/httpapi/admin"
+	"rescind/internal/server/admin"
 )
 
 // checkSubject prints whether a user is suspended or was logged out everywhere. Only a suspension gives ExitRefused,

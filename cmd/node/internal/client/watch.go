@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rescind/httpapi/admin"
+	"rescind/internal/server/admin"
 	"rescind/internal/telemetry"
 )
 

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"rescind/httpapi"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/userfile"
 	"rescind/internal/wiring/config"
 )

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/httpapi"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/wiring/config"
 )
 

@@ -8,8 +8,8 @@ import (
 	"log/slog"
 
 	"rescind/cluster"
-	"rescind/httpapi"
 	"rescind/internal/offline"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
 	"rescind/token"

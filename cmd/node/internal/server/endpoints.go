@@ -10,9 +10,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"rescind/httpapi"
-	"rescind/httpapi/extauthz"
 	"rescind/internal/network/admission"
+	"rescind/internal/server/extauthz"
+	"rescind/internal/server/httpapi"
 )
 
 // endpoint is a server on its listener.

@@ -3,9 +3,9 @@ package server
 import (
 	"testing"
 
-	"rescind/httpapi"
-	"rescind/httpapi/extauthz"
 	"rescind/internal/offline"
+	"rescind/internal/server/extauthz"
+	"rescind/internal/server/httpapi"
 	"rescind/token"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/httpapi"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/wiring/config"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"

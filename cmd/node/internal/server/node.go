@@ -3,7 +3,7 @@ package server
 import (
 	"log/slog"
 
-	"rescind/gossip/transport/embedded"
+	"rescind/internal/network/embedded"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
 )

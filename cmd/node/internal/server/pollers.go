@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"rescind/httpapi"
-	"rescind/httpapi/ssf"
+	"rescind/internal/server/httpapi"
+	"rescind/internal/server/ssf"
 	"rescind/internal/wiring/config"
 )
 

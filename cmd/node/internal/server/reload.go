@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/httpapi"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/wiring/config"
 )
 

@@ -15,10 +15,10 @@ import (
 	"os/signal"
 	"syscall"
 
-	"rescind/cmd/node/tracing"
-	"rescind/httpapi"
+	"rescind/cmd/node/internal/tracing"
 	"rescind/internal/hooks"
 	"rescind/internal/replica"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
 	"rescind/token"

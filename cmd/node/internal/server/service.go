@@ -14,11 +14,11 @@ import (
 	"sync"
 	"time"
 
-	"rescind/cmd/node/tracing"
-	"rescind/httpapi"
+	"rescind/cmd/node/internal/tracing"
 	"rescind/internal/hooks"
 	"rescind/internal/replica"
 	"rescind/internal/retry"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/wiring/startup"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"path/filepath"
 
-	"rescind/httpapi"
-	"rescind/httpapi/ssf"
+	"rescind/internal/server/httpapi"
+	"rescind/internal/server/ssf"
 	"rescind/internal/wiring/config"
 	"rescind/token/signing"
 )

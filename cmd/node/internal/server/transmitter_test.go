@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/httpapi"
+	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/wiring/config"
 	"rescind/token/signing"

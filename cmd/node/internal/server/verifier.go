@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"rescind/httpapi/statuslist"
+	"rescind/internal/server/statuslist"
 	"rescind/internal/wiring/config"
 	"rescind/token"
 	"rescind/token/jwe"

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"rescind/httpapi"
 	"rescind/internal/problem"
+	"rescind/internal/server/httpapi"
 )
 
 // waitingGrace is how long the requests to a waiting node may delay the API.

@@ -11,12 +11,12 @@ import (
 	"strings"
 
 	"rescind"
-	"rescind/httpapi/access"
-	"rescind/httpapi/admin"
-	"rescind/httpapi/revoke"
 	"rescind/internal/engine"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
+	"rescind/internal/server/access"
+	"rescind/internal/server/admin"
+	"rescind/internal/server/revoke"
 	"rescind/internal/storage/sqllog"
 	"rescind/token"
 )

@@ -18,11 +18,11 @@ import (
 	"math"
 	"time"
 
-	"rescind/httpapi/admin"
 	"rescind/internal/engine"
 	"rescind/internal/hooks"
 	"rescind/internal/issuerrow"
 	"rescind/internal/issuertext"
+	"rescind/internal/server/admin"
 	"rescind/internal/storage/sqllog"
 )
 

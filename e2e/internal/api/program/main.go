@@ -31,8 +31,8 @@ import (
 	"rescind/guard"
 	"rescind/guard/auto"
 	"rescind/guard/sqlguard"
-	"rescind/httpapi/diagnosis"
 	"rescind/internal/keys"
+	"rescind/internal/server/diagnosis"
 	"rescind/token"
 )
 

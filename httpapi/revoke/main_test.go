@@ -1,9 +1,0 @@
-package revoke_test
-
-import (
-	"testing"
-
-	"rescind/httpapi/internal/apitest"
-)
-
-func TestMain(m *testing.M) { apitest.Main(m) }

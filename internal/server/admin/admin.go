@@ -1,0 +1,47 @@
+// Package admin implements the HTTP endpoints for administrators. They revoke by identifier or by token, singly or
+// in bulk, suspend subjects, back up and restore, explain why a token is refused, and show the cluster.
+//
+// This package is not for applications, which use [rescind/guard].
+//
+// The package guarantees:
+//   - An invalid request is refused before anything is written.
+//   - In a bulk request each revocation gets its own result, and one failure does not stop the others.
+//   - No response and no log line contains a token.
+//
+// Package access authenticates the administrator before a request reaches this package.
+package admin
+
+import (
+	"context"
+	"iter"
+	"log/slog"
+	"time"
+
+	"rescind/internal/engine"
+	"rescind/internal/server/diagnosis"
+	"rescind/internal/server/revoke"
+)
+
+// Node is the part of a node that the admin endpoints need. *cluster.Node implements it. Some endpoints need
+// further methods, such as those of [Archive].
+type Node interface {
+	Status() engine.Status
+	Watch(ctx context.Context) iter.Seq[engine.Event]
+}
+
+// Endpoints holds the handlers for one version of the settings. Its fields must not change once it is in use.
+type Endpoints struct {
+	*revoke.Revoker
+	Node Node
+
+	Issuer      string        // the default for revocations that omit iss; "" means none
+	MaxLifetime time.Duration // the longest lifetime of a token or revocation; a follower uses ClusterLifetime
+
+	Version  string
+	Settings func() diagnosis.Settings  // nil means that the settings are never reloaded
+	Problems func() []diagnosis.Problem // returns the node's current problems
+
+	Draining func() bool
+	Drained  context.Context // ends when the node starts to shut down
+	Log      *slog.Logger
+}

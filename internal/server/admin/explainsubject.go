@@ -1,0 +1,91 @@
+package admin
+
+import (
+	"net/http"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/internal/duration"
+	"rescind/internal/logout"
+	"rescind/internal/server/wire"
+	"rescind/token"
+)
+
+// SubjectExplanation is the JSON form of a [token.SubjectStatus].
+type SubjectExplanation struct {
+	Issuer  string `json:"iss"`
+	Subject string `json:"sub"`
+
+	Suspended      bool      `json:"suspended"`
+	SuspendedUntil time.Time `json:"suspended_until,omitzero"`
+
+	LoggedOut    bool      `json:"logged_out"`
+	IssuedBefore time.Time `json:"issued_before,omitzero"` // the logout's cutoff; omitted if new tokens are refused too
+	ExpiresAt    time.Time `json:"expires_at,omitzero"`    // of the logout
+
+	Reason   string   `json:"reason"`
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// explainSubject answers POST /v1/explain for a user.
+func (e *Endpoints) explainSubject(w http.ResponseWriter, req explainRequest) error {
+	if req.Token.Set || req.RequireType.Set {
+		return &rescind.InvalidError{Field: "sub", Problem: "cannot be combined with token or require_type"}
+	}
+	s, warnings, err := e.lookUp(req.Iss, req.Sub.Value)
+	if err != nil {
+		return err
+	}
+	out := SubjectExplanation{
+		Issuer: s.Issuer, Subject: s.Subject, Suspended: !s.SuspendedUntil.IsZero(), SuspendedUntil: s.SuspendedUntil,
+		LoggedOut: s.Logout != nil, Reason: s.Why(), Warnings: warnings,
+	}
+	if s.Logout != nil {
+		out.IssuedBefore, out.ExpiresAt = s.Logout.Record.IssuedBefore.Time(), s.Logout.Record.ExpiresAt.Time()
+	}
+	wire.Write(w, http.StatusOK, out)
+	return nil
+}
+
+// LookUpSubject answers the dashboard's question about a user by the rules of POST /v1/explain. An empty issuer means
+// the only one.
+func (e *Endpoints) LookUpSubject(issuer, subject string) (s token.SubjectStatus, warnings []string, err error) {
+	return e.lookUp(wire.Text{Value: issuer, Set: issuer != ""}, subject)
+}
+
+// lookUp returns the status of a user, and the reasons to suspect that the caller has named another user than meant.
+func (e *Endpoints) lookUp(iss wire.Text, subject string) (s token.SubjectStatus, warnings []string, err error) {
+	issuer, err := issuerOf(e.Issuer, rescind.ScopeSub, &revocationRequest{Iss: iss})
+	if err == nil {
+		s, err = e.Verifier.ExplainSubject(issuer, subject)
+	}
+	if err != nil {
+		return s, nil, aboutSubject(err)
+	}
+
+	names := logout.NamesOf(e.Logout, issuer)
+	for _, name := range slices.Concat(names.AlsoUnder, names.LiftUnder) {
+		other, err := e.Verifier.ExplainSubject(name, subject)
+		if err != nil {
+			return s, nil, err
+		}
+		s = combined(s, other)
+	}
+
+	warnings = rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}.Warnings()
+	if _, trusted := e.Verifier.Issuer(s.Issuer); !trusted {
+		warnings = append(warnings, "This node does not trust the issuer. Check its spelling.")
+	}
+	warnings = append(warnings, logout.WarningsOf(e.Logout, names, subject, s.SuspendedUntil)...)
+	return s, append(warnings, e.Verifier.SubjectWarnings(issuer, subject)...), nil
+}
+
+// combined returns s with the later suspension and the later logout of s and other.
+func combined(s, other token.SubjectStatus) token.SubjectStatus {
+	s.SuspendedUntil = duration.Later(s.SuspendedUntil, other.SuspendedUntil)
+	if other.Logout != nil && (s.Logout == nil || other.Logout.Record.IssuedBefore > s.Logout.Record.IssuedBefore) {
+		s.Logout = other.Logout
+	}
+	return s
+}

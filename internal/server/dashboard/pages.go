@@ -1,0 +1,47 @@
+package dashboard
+
+import (
+	"net/http"
+
+	"rescind/internal/server/wire"
+)
+
+// policy is the Content Security Policy of every page.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
+	"frame-ancestors 'none'; form-action 'self'; base-uri 'none'"
+
+// pages maps a method and path to a handler. It is not a [http.ServeMux], which answers a path that contains // with a
+// redirect that repeats the path.
+type pages map[string]http.HandlerFunc
+
+// guarded serves the pages with the protections that they share: the strict policy, no cross-origin requests, and small
+// bodies.
+func (p pages) guarded() http.Handler {
+	next := http.NewCrossOriginProtection().Handler(p)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h := w.Header()
+		h.Set("Content-Security-Policy", policy)
+		h.Set("Referrer-Policy", "same-origin") // no-referrer would also remove Origin from our own forms
+		h.Set("X-Frame-Options", "DENY")
+		h.Set("X-Content-Type-Options", "nosniff")
+		h.Set("Cross-Origin-Opener-Policy", "same-origin")
+		h.Set("Cross-Origin-Resource-Policy", "same-origin")
+		h.Set("Cache-Control", "no-store")
+		r.Body = http.MaxBytesReader(w, r.Body, wire.MaxBody)
+		next.ServeHTTP(w, r)
+	})
+}
+
+// ServeHTTP answers HEAD as GET.
+func (p pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	method := r.Method
+	if method == http.MethodHead {
+		method = http.MethodGet
+	}
+	serve, ok := p[method+" "+r.URL.Path]
+	if !ok {
+		http.Error(w, "There is no such page.", http.StatusNotFound)
+		return
+	}
+	serve(w, r)
+}

@@ -1,0 +1,9 @@
+package forwardauth_test
+
+import (
+	"testing"
+
+	"rescind/internal/testing/apitest"
+)
+
+func TestMain(m *testing.M) { apitest.Main(m) }

@@ -1,0 +1,117 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+
+	"rescind/cluster"
+	"rescind/internal/hooks"
+	"rescind/internal/nodeapi"
+	"rescind/internal/problem"
+	"rescind/internal/replica"
+	"rescind/internal/server/wire"
+	"rescind/internal/telemetry"
+)
+
+// Drain prepares for shutdown. From then on /readyz answers 503, so that load balancers send requests elsewhere
+// before the server closes. Event streams end, and responses ask clients to close their keep-alive connections. All
+// other requests are still served.
+func (a *API) Drain() {
+	a.draining.Store(true)
+	a.drain()
+}
+
+// healthz reports that the process is running. It does not ask the node: an orchestrator must not restart a node
+// because its peers are down.
+func (a *API) healthz(w http.ResponseWriter, _ *http.Request) {
+	wire.Write(w, http.StatusOK, struct {
+		Status string `json:"status"`
+	}{"ok"})
+}
+
+type readiness struct {
+	Ready       bool     `json:"ready"`
+	Reasons     []string `json:"reasons"` // why not, or what else an operator should know
+	StalenessMS *float64 `json:"staleness_ms"`
+}
+
+func (a *API) readyz(w http.ResponseWriter, _ *http.Request) {
+	writeReadiness(w, a.readiness(a.cfg.Node.Status()))
+}
+
+// readyzFresh is like readyz, but also fails while the node refuses checks as stale. A node that never does so fails it
+// while its staleness is unknown or exceeds the maximum.
+func (a *API) readyzFresh(w http.ResponseWriter, _ *http.Request) {
+	most := replica.DefaultMaxStaleness
+	if n := a.logout.Abilities.Policy; n != nil {
+		most = n.MaxStaleness()
+	}
+	isRefusing := nodeapi.RefusesAsStale(a.cfg.Node)
+	st := a.cfg.Node.Status()
+	ready := a.readiness(st)
+	switch {
+	case !isRefusing && !st.ServesStale:
+	case !st.Staleness.Known:
+		ready.fail("the staleness is unknown")
+	case st.Staleness.Bound > most:
+		ready.fail(fmt.Sprintf("this node may be %s behind; checks.max-staleness is %v",
+			telemetry.FormatDuration(st.Staleness.Bound), most))
+	case isRefusing:
+		ready.fail("checks get 503, because this node may lack a logout")
+	}
+	writeReadiness(w, ready)
+}
+
+// fail marks the node as not ready, and puts reason first in the list.
+func (r *readiness) fail(reason string) {
+	r.Ready = false
+	r.Reasons = append([]string{reason}, r.Reasons...)
+}
+
+func writeReadiness(w http.ResponseWriter, ready readiness) {
+	status := http.StatusOK
+	if !ready.Ready {
+		status = http.StatusServiceUnavailable
+		problem.NotReady.SetRetry(w.Header())
+	}
+	wire.Write(w, status, ready)
+}
+
+// Ready reports whether /readyz answers 200.
+func (a *API) Ready() bool { return a.readiness(a.cfg.Node.Status()).Ready }
+
+func (a *API) readiness(st cluster.Status) readiness {
+	ready := readiness{
+		Ready:       st.Ready,
+		Reasons:     cluster.Words(st.Reasons),
+		StalenessMS: wire.MillisOrNull(st.Staleness.Bound, st.Staleness.Known),
+	}
+	if a.lacksAllKeys() {
+		ready.fail("this node can verify no token, because it has not fetched the keys of any issuer; if this " +
+			"persists, see the log and check that the node can reach the issuers")
+	}
+	if st.Ready && hooks.Of(a.cfg.Verifier).CheckNames() != nil {
+		ready.fail("the issuers have not passed their comparison with the stored revocations; see the log")
+	}
+	if a.draining.Load() {
+		ready.fail("draining")
+	}
+	return ready
+}
+
+// lacksAllKeys reports whether the node trusts issuers of access tokens and has never fetched the keys of any. Such a
+// node answers every check with 503, so a rollout must not replace working nodes with it. One issuer with keys is
+// enough, or an outage of one issuer would take the others down. Replication does not depend on this.
+func (a *API) lacksAllKeys() bool {
+	lacks := false
+	for _, issuer := range a.cfg.Verifier.Issuers() {
+		if issuer.EventsOnly {
+			continue
+		}
+		if issuer.Keys.URL == "" || issuer.Keys.Keys > 0 {
+			return false
+		}
+		lacks = true
+	}
+	return lacks
+}

@@ -1,0 +1,9 @@
+package oauth_test
+
+import (
+	"testing"
+
+	"rescind/internal/testing/apitest"
+)
+
+func TestMain(m *testing.M) { apitest.Main(m) }

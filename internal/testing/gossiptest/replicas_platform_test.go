@@ -1,0 +1,196 @@
+package gossiptest
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"rescind/gossip"
+	"rescind/internal/protocol/survey"
+)
+
+// platform models what the transports see of a real network. Each replica's address is its name.
+type platform struct {
+	hosts []*replica // all replicas that have ever started
+
+	// strangers are addresses that the seed lists, although no replica has used them.
+	strangers map[string]survey.Response
+
+	join         string          // The seed's name, or "" for the default of seedName.
+	hasOtherKey  bool            // A node with another cluster key is running.
+	fixedSeeds   bool            // The seeds are a fixed list instead of a dns+ name.
+	listsNobody  bool            // The seed lists no replica, because it is misspelled or names another Service.
+	dnsLag       time.Duration   // DNS shows the replicas as they were this long ago.
+	answerLimit  int             // If not 0, DNS returns at most this many addresses, chosen at random.
+	splitsNATS   bool            // A partition runs between two NATS servers, so both sides stay connected.
+	isolatedGets survey.Response // What the network policy does to the connections of an isolated replica.
+
+	// bug, if not nil, falsifies each survey.
+	bug func(*replica, *gossip.Survey)
+}
+
+// host is a replica's place on the platform.
+type host struct {
+	startedAt, stoppedAt time.Duration
+	admittedAt           time.Duration   // A network policy isolates the replica until this time.
+	missingUntil         time.Duration   // The replica's resolver has cached NXDOMAIN until this time.
+	listedUntil          time.Duration   // DNS lists the stopped replica at least until this time.
+	afterStop            survey.Response // What the address does once the replica has stopped.
+	natsServer           uint32
+
+	// onSecondNetwork means that the replica advertises an address on a network that the other replicas lack. They find
+	// and join it, but cannot send to it. Its own lookups show only that network.
+	onSecondNetwork bool
+
+	roster   map[*replica]bool // The replicas that memberlist has shown. The value is true after a goodbye.
+	survey   *gossip.Survey    // The survey in progress, which ends at surveyAt.
+	surveyAt time.Duration     // Without a survey in progress, the earliest time for the next one.
+}
+
+func (f *fleet) areApart(a, b *replica) bool {
+	return f.now < f.healsAt && a.apart != b.apart || f.now < max(a.admittedAt, b.admittedAt)
+}
+
+func (f *fleet) canReachNATS(r *replica) bool {
+	isCutOff := f.now < f.healsAt && r.apart && !f.isHidden && !f.splitsNATS
+	return f.nats && f.now >= f.natsUpAt && f.now >= r.admittedAt && !isCutOff
+}
+
+func (f *fleet) isOnNATS(r *replica) bool { return f.canReachNATS(r) && f.now >= r.natsAt }
+
+// connected reports whether messages pass from a to b.
+func (f *fleet) connected(a, b *replica) bool {
+	hasRoute := a.onSecondNetwork || !b.onSecondNetwork
+	return !f.areApart(a, b) && (f.gossip && a.mesh == b.mesh && hasRoute || f.isOnNATS(a) && f.isOnNATS(b))
+}
+
+// isListedFor reports whether the DNS name that asker resolves lists r.
+func (f *fleet) isListedFor(asker, r *replica) bool {
+	from, then := r.readyAt, f.now-f.dnsLag
+	if f.listsUnready {
+		from = r.startedAt
+	}
+	isListed := from != 0 && from <= then && (r.core != nil || then < r.stoppedAt || f.now < r.listedUntil)
+	isListed = isListed && (r.onSecondNetwork || !asker.onSecondNetwork)
+	return isListed && !f.listsNobody && f.now >= asker.missingUntil && !(f.isHidden && f.areApart(asker, r))
+}
+
+// seedName returns the replicas' seed. By default, a platform that lists only ready replicas is Swarm.
+func (f *fleet) seedName() string {
+	if f.listsUnready {
+		return cmp.Or(f.join, "dns+api:7946")
+	}
+	return cmp.Or(f.join, "dns+tasks.api:7946")
+}
+
+// resolve looks up r's seeds, and joins the replicas that answer. It returns the listed replicas.
+func (f *fleet) resolve(r *replica) (listed []*replica, err error) {
+	if f.now < f.dnsUpAt || f.now < r.dnsUpAt {
+		return nil, errors.New("SERVFAIL")
+	}
+	listed = slices.DeleteFunc(slices.Clone(f.hosts), func(q *replica) bool { return !f.isListedFor(r, q) })
+	if f.answerLimit > 0 {
+		f.rng.Shuffle(len(listed), func(i, j int) { listed[i], listed[j] = listed[j], listed[i] })
+		listed = listed[:min(len(listed), f.answerLimit)]
+	}
+	for _, q := range listed {
+		if joined := q.mesh; q.core != nil && joined != r.mesh && !f.areApart(r, q) {
+			for _, member := range f.replicas {
+				if member.mesh == joined {
+					member.mesh = r.mesh
+				}
+			}
+		}
+	}
+	return listed, nil
+}
+
+// sight returns what r sees at the address of q.
+func (f *fleet) sight(r, q *replica) (seen survey.Sighting) {
+	seen.Goodbye, seen.HadMember = r.roster[q]
+	switch {
+	case r != q && f.now < max(r.admittedAt, q.admittedAt):
+		seen.Response = f.isolatedGets
+	case r != q && f.areApart(r, q):
+		seen.Response = survey.TimedOut
+	case q.core == nil:
+		seen.Response = q.afterStop
+	default:
+		seen.Response, seen.Origin = survey.Answered, q.origin
+	}
+	return seen
+}
+
+// takeSurvey does for r what a node's surveyor and transports do.
+func (f *fleet) takeSurvey(r *replica) {
+	switch s := r.survey; {
+	case f.now < r.surveyAt:
+	case s == nil && r.core.Decisions().WantsSurvey:
+		r.survey, r.surveyAt = &gossip.Survey{At: f.now, HasNATS: f.nats}, f.now+fleetTick
+		if f.gossip {
+			r.surveyAt += f.surveyGossip(r, r.survey)
+		}
+	case s != nil && (!f.isOnNATS(r) || f.now >= r.natsAt+3*time.Second):
+		if f.nats && !f.isOnNATS(r) {
+			s.NATSError = errors.New("NATS is down")
+		}
+		if f.bug != nil {
+			f.bug(r, s)
+		}
+		r.core.ObserveSurvey(f.now, *s)
+		r.survey, r.surveyAt = nil, s.At+gossip.SurveyEvery
+	}
+}
+
+// surveyGossip fills in what memberlist sees, and returns how long that takes.
+func (f *fleet) surveyGossip(r *replica, s *gossip.Survey) (takes time.Duration) {
+	listed, err := f.resolve(r)
+	seed := survey.Seed{Name: f.seedName(), Dynamic: !f.fixedSeeds, Error: err}
+	s.Addresses, s.Sightings = map[gossip.Origin]string{r.origin: r.name}, map[string]survey.Sighting{}
+	for _, q := range listed {
+		seed.Addresses, s.Sightings[q.name] = append(seed.Addresses, q.name), f.sight(r, q)
+	}
+	for address, response := range f.strangers {
+		seed.Addresses, s.Sightings[address] = append(seed.Addresses, address), survey.Sighting{Response: response}
+	}
+	s.Seeds = []survey.Seed{seed}
+	reached, missing := r.core.SurveyTargets(f.now)
+	for q := range r.roster {
+		if slices.Contains(reached, q.origin) || slices.Contains(missing, q.origin) {
+			s.Addresses[q.origin], s.Sightings[q.name] = q.name, f.sight(r, q)
+		}
+	}
+	for _, q := range f.replicas {
+		if q != r && q.mesh == r.mesh && !f.areApart(r, q) { // Memberlist lists q as alive.
+			if s.Sightings[q.name] = f.sight(r, q); slices.Contains(reached, q.origin) {
+				s.Addresses[q.origin] = q.name
+			}
+		}
+	}
+	for _, seen := range s.Sightings {
+		if seen.Response == survey.TimedOut {
+			takes = time.Second
+		}
+	}
+	if f.now < f.dnsFastAt {
+		takes += f.upTo(4 * time.Second)
+	}
+	return takes
+}
+
+// vanish stops r as a dead machine does: its address drops packets, and DNS lists it for the given time.
+func (f *fleet) vanish(r *replica, listedFor time.Duration) {
+	r.afterStop, r.listedUntil = survey.TimedOut, f.now+listedFor
+	f.kill(r)
+}
+
+// cutOff separates the given replicas from the others for the duration d.
+func (f *fleet) cutOff(d time.Duration, apart ...*replica) {
+	f.healsAt = f.now + d
+	for _, r := range f.replicas {
+		if r.apart = slices.Contains(apart, r); r.apart {
+			f.note("%s is cut off until %v", r.name, f.healsAt)
+		}
+	}
+}

@@ -1,0 +1,326 @@
+package gossiptest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+	"rescind/internal/identity"
+	"rescind/internal/protocol/survey"
+	"rescind/internal/recordfmt"
+)
+
+// fleet simulates replicas without disks: real cores with gossip.Memory, on a model of DNS, memberlist and NATS.
+// replicas_test.go injects the faults, and replicas_oracle_test.go checks the promise.
+type fleet struct {
+	platform
+	rng *rand.Rand
+	now time.Duration
+
+	gossip, nats bool // the transports in use
+	listsUnready bool // DNS also lists replicas that are not ready.
+	reject       bool // checks.on-stale is reject.
+	emptyUntil   rescind.Millis
+	loss         float64
+	largest      int // the most replicas that a fault scales to
+	maxMembers   int
+
+	delay time.Duration                            // Every message takes this much longer.
+	drops func(to *replica, m gossip.Message) bool // Unless it is nil, this function selects messages to lose.
+
+	replicas []*replica // the running replicas
+	started  int
+	queue    map[time.Duration][]letter
+
+	natsUpAt  time.Duration // The NATS server is down until this time.
+	dnsUpAt   time.Duration // All lookups fail until this time.
+	dnsFastAt time.Duration // Lookups take seconds until this time.
+	pagesAt   time.Duration // Snapshot pages are lost until this time, so copying a list takes long.
+
+	// The replicas with the flag replica.apart are cut off from the others until healsAt. If isHidden is false, they
+	// have lost NATS, and their addresses time out. If it is true, each side has a DNS name and a NATS server of its own.
+	healsAt  time.Duration
+	isHidden bool
+
+	heartbeats, acks int             // how many have been delivered
+	gossipers        []gossip.Origin // the peers with which gossip has begun; the fleet does not model its spread
+
+	oracle oracle
+	users  *users // nil if the faults may exceed the documented limits
+}
+
+type letter struct {
+	to    *replica
+	bytes []byte
+}
+
+type replica struct {
+	host
+	name   string
+	origin gossip.Origin
+	core   *gossip.Core // nil once the replica has stopped
+	set    *filter.Set
+	skew   time.Duration
+	tickAt time.Duration
+	dueAt  time.Duration // when Core.Ready must be called even without input; 0 for never
+
+	readyAt time.Duration // 0 until the replica is ready
+	stopBy  time.Duration // if not 0, the replica is handing over, and stops at this time at the latest
+	apart   bool
+	mesh    int           // Replicas with the same number have joined each other through memberlist.
+	joinAt  time.Duration // when the replica next contacts its seeds
+	natsAt  time.Duration // when the replica's connection to NATS was or will be established
+	dnsUpAt time.Duration // The replica's own lookups fail until this time.
+
+	deferred []deferredMessage // the messages that wait for the next tick; see gossip.CanWait
+
+	acked   uint64    // A peer has acknowledged the replica's records up to this number.
+	waiting []*logout // the logouts that are not confirmed yet
+
+	// For each peer, ackedBy is its latest acknowledgement, and timed counts the records whose delay was measured.
+	ackedBy, timed map[gossip.Origin]uint64
+}
+
+type deferredMessage struct {
+	gossip.Message
+	at time.Duration
+}
+
+const (
+	fleetTick   = 5 * time.Millisecond
+	handOver    = 2 * time.Second // how long a stopping replica waits at most
+	forgetAfter = 30 * time.Second
+)
+
+func (f *fleet) upTo(most time.Duration) time.Duration {
+	return time.Duration(f.rng.Int64N(int64(most/fleetTick)+1)) * fleetTick
+}
+
+func (f *fleet) wall(r *replica) rescind.Millis { return dawn.Add(f.now + r.skew) }
+
+func (f *fleet) start() *replica {
+	f.started++
+	key := keyOf(0, f.started)
+	r := &replica{
+		name: fmt.Sprint("r", f.started), origin: gossip.Origin(key.Origin()), mesh: f.started,
+		set: filter.New(filter.Options{Key: [32]byte{1}}), skew: f.upTo(time.Second) - time.Second/2,
+		apart: f.now < f.healsAt && f.rng.IntN(2) == 0, natsAt: f.now,
+		host:    host{startedAt: f.now, afterStop: survey.Refused, natsServer: 1, roster: map[*replica]bool{}},
+		ackedBy: map[gossip.Origin]uint64{}, timed: map[gossip.Origin]uint64{},
+	}
+	r.core = gossip.New(gossip.Config{
+		Origin: r.origin, Key: key, Epoch: 1, Name: r.name, Memory: &gossip.Memory{EmptyUntil: f.emptyUntil},
+		ForgetAfter: forgetAfter, MaxMembers: f.maxMembers, Confirmed: f.wall(r),
+	}, f.now, f.wall(r))
+	r.core.SetHurry(f.reject)
+	f.replicas, f.hosts = append(f.replicas, r), append(f.hosts, r)
+	f.note("%s starts", r.name)
+	return r
+}
+
+func (f *fleet) kill(r *replica) {
+	f.note("%s is gone", r.name)
+	r.core, r.stoppedAt = nil, f.now
+	f.replicas = slices.DeleteFunc(slices.Clone(f.replicas), func(q *replica) bool { return q == r })
+}
+
+// step advances time by one tick.
+func (f *fleet) step() error {
+	f.now += fleetTick
+	for _, l := range f.queue[f.now] {
+		if l.to.core == nil {
+			continue
+		}
+		m, err := gossip.DecodeBy(l.bytes, func([identity.PublicSize]byte, []byte, [identity.SigSize]byte) bool {
+			return true
+		})
+		if err != nil {
+			return err
+		}
+		if f.drops == nil || !f.drops(l.to, m) {
+			f.deliver(l.to, m)
+		}
+	}
+	delete(f.queue, f.now)
+	for _, r := range f.replicas {
+		f.run(r)
+	}
+	return f.oracle.check(f)
+}
+
+// deliver does what a node's network and loop do with a message.
+func (f *fleet) deliver(r *replica, m gossip.Message) {
+	switch b := m.Body.(type) {
+	case *gossip.Heartbeat:
+		f.heartbeats++
+	case *gossip.Ack:
+		f.acks++
+	case *gossip.Batch:
+		r.set.MergeAll(b.Records, func(rescind.Record) {})
+	}
+	r.deferred = append(r.deferred, deferredMessage{m, f.now})
+	if !gossip.CanWait(m, r.origin) {
+		r.stepDeferred()
+		r.tickAt = f.now
+		f.work(r)
+	}
+}
+
+func (r *replica) stepDeferred() {
+	for _, m := range r.deferred {
+		r.core.Step(m.at, m.Message)
+	}
+	r.deferred = nil
+}
+
+func (f *fleet) run(r *replica) {
+	if !f.canReachNATS(r) {
+		r.natsAt = f.now + fleetTick + f.upTo(2400*time.Millisecond) // the pause before the next attempt
+	}
+	if f.gossip && f.now >= r.joinAt && f.now >= f.dnsFastAt {
+		_, _ = f.resolve(r)
+		r.joinAt = f.now + time.Second + f.upTo(4*time.Second)
+	}
+	if f.now < r.tickAt && (r.dueAt == 0 || f.now < r.dueAt) && (r.survey == nil || f.now != r.surveyAt) {
+		return
+	}
+	r.stepDeferred()
+	f.work(r)
+	r.core.SetConditions(gossip.Conditions{
+		RejectStale: f.reject, Ack: f.ack(), NATSServer: r.natsServer, NATSDown: f.nats && !f.isOnNATS(r),
+		Foreign: f.hasOtherKey,
+	})
+	r.core.Tick(f.now, f.wall(r))
+	r.tickAt = r.core.Next()
+	f.takeSurvey(r)
+	f.work(r)
+	if start := r.core.ListStart(); r.readyAt == 0 && start != 0 && f.wall(r) >= start {
+		r.readyAt = f.now
+		f.note("%s is ready", r.name)
+	}
+	f.confirm(r)
+	if r.stopBy != 0 && (r.core.Decisions().MayStop(r.stopBy-handOver) || f.now >= r.stopBy) {
+		r.core.Leave()
+		f.work(r)
+		f.kill(r)
+	}
+}
+
+// work carries out the core's output. Commits finish at once, because they store nothing.
+func (f *fleet) work(r *replica) {
+	for {
+		w := r.core.Ready(f.now)
+		r.dueAt = w.Due
+		for _, record := range slices.Concat(w.Apply, w.Heal) {
+			r.set.Merge(record)
+		}
+		for _, a := range w.Acks {
+			if !a.Unasked {
+				r.timed[a.Origin] += a.Seq - r.ackedBy[a.Origin]
+			}
+			r.acked, r.ackedBy[a.Origin] = max(r.acked, a.Seq), a.Seq
+		}
+		for _, out := range w.Send {
+			f.send(r, out)
+		}
+		for _, scan := range w.Scans {
+			records, next, done := r.set.Scan(scan.Cursor, min(20, scan.Most))
+			r.core.Scanned(scan, records, next, done)
+		}
+		for _, c := range w.Compares {
+			r.core.Compared(f.now, c, c.Against(r.set, recordfmt.FirstUnswept(f.wall(r), gossip.CompareSpan)))
+		}
+		if w.Commit != nil {
+			r.core.Advance()
+		} else if len(w.Scans)+len(w.Compares) == 0 {
+			return
+		}
+	}
+}
+
+func (f *fleet) send(from *replica, out gossip.Outgoing) {
+	if _, isPage := out.Message.Body.(*gossip.StateReply); isPage && f.now < f.pagesAt {
+		return
+	}
+	if out.Gossip {
+		f.gossipers = append(f.gossipers, out.To)
+		return
+	}
+	bytes := out.Message.Append(nil)
+	for _, to := range f.replicas {
+		if to != from && (out.To == 0 || out.To == to.origin) && f.connected(from, to) && f.rng.Float64() >= f.loss {
+			if f.gossip && from.mesh == to.mesh {
+				_, to.roster[from] = out.Message.Body.(*gossip.Leave)
+			}
+			at := f.now + f.delay + fleetTick + f.upTo(2*fleetTick)
+			f.queue[at] = append(f.queue[at], letter{to, bytes})
+		}
+	}
+}
+
+// logout is the revocation of one token.
+type logout struct {
+	issuedAt rescind.Millis
+	record   rescind.Record
+	seq      uint64
+}
+
+// newLogout returns a logout that no replica holds yet.
+func (f *fleet) newLogout(issuedAt rescind.Millis) *logout {
+	return &logout{issuedAt: issuedAt - issuedAt%1000, record: rescind.Record{
+		Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, f.rng.Uint64(), f.rng.Uint64()<<36),
+		IssuedBefore: rescind.Ever, ExpiresAt: dawn.Add(24 * time.Hour),
+	}}
+}
+
+// logOut revokes, at r, a token that was issued at the given time.
+func (f *fleet) logOut(r *replica, issuedAt rescind.Millis) *logout {
+	l := f.newLogout(issuedAt)
+	r.set.Merge(l.record)
+	if f.reject {
+		l.seq = r.core.Propose([]rescind.Record{l.record})
+	} else {
+		l.seq = r.core.ProposeSampled(f.now, []rescind.Record{l.record})
+	}
+	r.waiting, r.tickAt = append(r.waiting, l), f.now
+	f.work(r)
+	return l
+}
+
+// ack returns the default ack level.
+func (f *fleet) ack() rescind.Ack {
+	if f.reject {
+		return rescind.AckMajority
+	}
+	return 1
+}
+
+// confirm reports success for those of r's logouts that the count confirms.
+func (f *fleet) confirm(r *replica) {
+	for ; len(r.waiting) > 0; r.waiting = r.waiting[1:] {
+		var holders []gossip.Origin
+		for o, seq := range r.ackedBy {
+			if seq >= r.waiting[0].seq {
+				holders = append(holders, o)
+			}
+		}
+		if !r.core.Decisions().Confirms(f.ack(), holders) {
+			return
+		}
+		f.oracle.confirmed(f, r, r.waiting[0])
+	}
+}
+
+func (r *replica) holds(l *logout) bool {
+	_, ok := r.set.Lookup(l.record.Digest)
+	return ok
+}
+
+// covers reports whether r holds a list that claims to know every logout of a token issued at the given time.
+func (r *replica) covers(issuedAt rescind.Millis) bool {
+	return r.core.ListStart() != 0 && r.core.ListStart() <= issuedAt
+}
