@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 func recordGen() *rapid.Generator[rescind.Record] {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // randomRecords returns n distinct records that are spread over the given number of shards.

@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // minRun is the smallest number of consecutive records of one shard that is worth inserting as a batch.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // mixed returns n records of both widths and of six buckets in so many shards. One in ten has

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // recordCounts tracks the size of the set and enforces its limits.

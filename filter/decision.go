@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Decision returns the suspension or reinstatement that is in effect for the subject with that digest, or the zero

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // A decision needs no other record, however it gets into the set and however often the Bloom filter is rebuilt.

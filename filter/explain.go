@@ -2,7 +2,7 @@ package filter
 
 import (
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Explain looks up each claim of a verified token and returns the results in the order of rescind.Scopes. It

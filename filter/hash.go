@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // digest returns the digest of k, which must be valid. It does not allocate.

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // legacyHeld is the bit of counts.scopes that is set while the set may hold a live legacy record

@@ -11,7 +11,7 @@ import (
 
 // TestPublishedDigests: programs in other languages make digests by docs/server/backends.md#read-the-feed
 // and hold theirs against this file. So what is in it never changes without a new label
-// in internal/keys.
+// in internal/protocol/keys.
 func TestPublishedDigests(t *testing.T) {
 	b, err := os.ReadFile("../docs/reference/digests.json")
 	if err != nil {

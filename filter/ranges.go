@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // SumRange returns the sum of the records in g. It uses each shard's precomputed bucket sums, and reads individual

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // smallDigests come from few shards and are close to each other, so that ranges

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/recordfmt"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // A set is divided into the shards that package recordfmt defines.
@@ -310,7 +310,9 @@ func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 		return 0
 	}
 	var gone [recordfmt.NumScopes]int
-	forget := func(r rescind.Record) bool { return (r.Lapsed(now) || s.withdrawn.replace(r)) && r.Digest != s.creation }
+	forget := func(r rescind.Record) bool {
+		return (r.Lapsed(now) || s.withdrawn.replace(r)) && r.Digest != s.creation
+	}
 	s.publish(shard, s.views[shard].Load().without(shard, forget, func(r rescind.Record) {
 		gone[r.Digest.Scope()]++
 		w.remove(s.summing.Get(), r)

@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 var testPRF = newPRF([16]byte(testKey[:16]))

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // withdrawn holds the records of a set that withdraw an issuer. A set need not hold the records that they replace (see

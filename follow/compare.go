@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Anti-entropy: a child compares its set with its parent's to find losses that the feed cannot reveal, such as

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind/filter"
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 var inRollCall = Told{Known: true, Bound: time.Minute, Excused: time.Minute - time.Second}

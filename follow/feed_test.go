@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 func TestChildResumesNearItsPositionHoweverOftenTheFeedPublishes(t *testing.T) {

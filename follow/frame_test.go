@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/lease"
-	"rescind/internal/progress"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/lease"
+	"rescind/internal/protocol/progress"
+	"rescind/internal/protocol/recordfmt"
 )
 
 var (

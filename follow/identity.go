@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 // No single number identifies a cluster for as long as it exists. An open cluster has no ID in its first seconds, and

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/progress"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/progress"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Errors of Read.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 // TestReadInParts: many readers that are far behind at once, as after an outage, take no

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"rescind/internal/lease"
-	"rescind/internal/progress"
+	"rescind/internal/protocol/lease"
+	"rescind/internal/protocol/progress"
 )
 
 // A version vector cannot say what a child holds of a database's log, because members forget the positions of former

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/progress"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/progress"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/replica"
 )
 

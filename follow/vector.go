@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 // Vector is a version vector: a node's position in each member's stream, sorted by origin. Positions have the same

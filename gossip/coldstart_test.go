@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // startSettledList starts a replica, and runs until its list's start time is final. The list has one logout, which the

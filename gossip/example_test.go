@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // This example drives two nodes from one loop, without a network or a disk. The second node knows the record as soon

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/identity"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/identity"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // twoWithKeys returns two cores that know each other's keys and have echoed each other.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"rescind/gossip/internal/wire"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 )
 
 // authenticator adds and verifies MACs, which identify the sender of messages that are too frequent to sign. It

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/identity"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/identity"
+	"rescind/internal/protocol/recordfmt"
 )
 
 func freshRecords(from, n int) []rescind.Record {

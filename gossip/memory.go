@@ -7,7 +7,7 @@ import (
 	"rescind"
 	"rescind/gossip/internal/count"
 	"rescind/gossip/internal/wire"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Memory configures a node that has no storage: its commits are discarded, and it has a new origin at every start.

@@ -2,7 +2,7 @@ package gossip
 
 import (
 	"rescind/gossip/internal/wire"
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 // Package wire defines the messages and their encoding. This file exports them. For the fields of a type, run

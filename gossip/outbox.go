@@ -5,7 +5,7 @@ import (
 
 	"rescind"
 	"rescind/gossip/internal/wire"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // outbox collects the work that the state machines produce until the caller fetches it with Core.Ready. It keeps

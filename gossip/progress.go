@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 // StreamProgress states how much of one origin's streams this node holds in memory. For its fields and methods, run
-// go doc rescind/internal/progress.Stream.
+// go doc rescind/internal/protocol/progress.Stream.
 type StreamProgress = progress.Stream
 
 // Held returns how many records this node holds from each origin, including itself, sorted by origin. The result counts

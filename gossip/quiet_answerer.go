@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/gossip/internal/wire"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 const (

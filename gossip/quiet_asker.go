@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind/gossip/internal/wire"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	"rescind"
 	"rescind/gossip/internal/wire"
-	"rescind/internal/fleet"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/fleet"
+	"rescind/internal/protocol/identity"
 	"rescind/internal/testing/storetest"
 )
 

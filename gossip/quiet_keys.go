@@ -4,8 +4,8 @@ import (
 	"maps"
 
 	"rescind/gossip/internal/wire"
-	"rescind/internal/fleet"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/fleet"
+	"rescind/internal/protocol/identity"
 )
 
 // fleetKeys is the authenticator for the acknowledgements of a large fleet, whose replicas are not in the peer table.

@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/gossip/internal/wire"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 // largeFleet is a database in which many replicas are registered.

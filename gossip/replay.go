@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // replayGuard limits the effect of messages that somebody has recorded and sends again. A node that has restarted

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rescind/gossip/internal/wire"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 // The nodes of a cluster may share one durable log, to which each node writes the records that it accepts. A node reads

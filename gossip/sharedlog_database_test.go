@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 func TestQuietReplicaKeepsALoggedPositionUntilItMeetsTheWriter(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // TestStreamModel compares stream with a plain set. In any order of arrival, each record is returned once, the

@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"strings"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/token"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // writeError answers an end user's request that failed with err. The answer names no setting and no server, and has no

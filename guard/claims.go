@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/secret"
 	"rescind/internal/logout"
-	"rescind/internal/nodeapi"
-	"rescind/internal/rules"
-	"rescind/internal/secret"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/token"
 )
 

@@ -18,10 +18,10 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/internal/crosssite"
-	"rescind/internal/issuertext"
-	"rescind/internal/recordfmt"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/network/crosssite"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/token"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"rescind"
-	"rescind/internal/hooks"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

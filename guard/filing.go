@@ -7,9 +7,9 @@ import (
 	"context"
 	"errors"
 
-	"rescind/internal/hooks"
-	"rescind/internal/issuertext"
 	"rescind/internal/logout"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

@@ -12,8 +12,8 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/internal/host"
-	"rescind/internal/issuerrow"
-	"rescind/internal/issuertext"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/storage/issuerrow"
 	"rescind/rescindtest"
 	"rescind/token"
 )

@@ -17,14 +17,14 @@ import (
 
 	"rescind"
 	"rescind/guard/internal/host"
-	"rescind/internal/hooks"
-	"rescind/internal/issuertext"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/secret"
 	"rescind/internal/logout"
+	"rescind/internal/logout/issuertext"
 	"rescind/internal/network/admission"
-	"rescind/internal/nodeapi"
-	"rescind/internal/problem"
-	"rescind/internal/rotation"
-	"rescind/internal/secret"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/rotation"
 	"rescind/token"
 )
 

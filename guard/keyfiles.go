@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/token"
 	"rescind/token/jwks"
 )

@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/guard"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // A member lets a cached token keep its hashes. The token must still see each later revocation.

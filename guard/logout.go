@@ -10,11 +10,11 @@ import (
 
 	"rescind"
 	"rescind/guard/internal/host"
+	"rescind/internal/base/misprint"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/userfile"
 	"rescind/internal/logout"
-	"rescind/internal/misprint"
-	"rescind/internal/problem"
-	"rescind/internal/sessiontoken"
-	"rescind/internal/userfile"
+	"rescind/internal/tokens/sessiontoken"
 	"rescind/token"
 )
 

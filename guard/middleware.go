@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"rescind/internal/hooks"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"rescind/internal/misprint"
+	"rescind/internal/base/misprint"
 	"rescind/token"
 )
 

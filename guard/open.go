@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/guard/internal/host"
-	"rescind/internal/offline"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
+	"rescind/internal/protocol/offline"
 	"rescind/token"
 )
 

@@ -6,9 +6,9 @@ import (
 	"context"
 
 	"rescind/guard/internal/host"
-	"rescind/internal/hooks"
-	"rescind/internal/issuerrow"
-	"rescind/internal/issuertext"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/storage/issuerrow"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

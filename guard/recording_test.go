@@ -9,8 +9,8 @@ import (
 
 	"rescind"
 	"rescind/guard"
-	"rescind/internal/hooks"
-	"rescind/internal/issuerrow"
+	"rescind/internal/storage/issuerrow"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"rescind/internal/hooks"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

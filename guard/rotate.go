@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/hooks"
-	"rescind/internal/issuertext"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/logout"
-	"rescind/internal/nodeapi"
-	"rescind/internal/rotation"
-	"rescind/internal/rules"
-	"rescind/internal/telemetry"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/rotation"
 	"rescind/token"
 )
 

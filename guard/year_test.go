@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"rescind/guard"
+	"rescind/internal/base/rules"
 	"rescind/internal/engine"
 	"rescind/internal/network/admission"
-	"rescind/internal/rules"
 	"rescind/token"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/rules"
 	"rescind/internal/replica"
-	"rescind/internal/rules"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/token"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/hooks"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
+	"rescind/internal/tokens/hooks"
 	"rescind/token/internal/names"
 	"rescind/token/jwks"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/tokens/sessiontoken"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"rescind/internal/preset"
+	"rescind/internal/tokens/preset"
 	"rescind/token/internal/strict"
 )
 

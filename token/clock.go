@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // ClockChecker is a Checker that knows whether this machine's wall clock can be trusted. *cluster.Node implements

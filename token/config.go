@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 	"rescind/token/internal/names"
 	"rescind/token/jwe"
 	"rescind/token/jwks"

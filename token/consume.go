@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // Consumer records the use of one-time tokens. *cluster.Node implements it. Consume returns nil only for the first

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/token/internal/strict"
 )
 

@@ -1,14 +1,14 @@
 package token
 
-// This file applies the rule of package internal/crosssite to checks.
+// This file applies the rule of package internal/network/crosssite to checks.
 
 import (
 	"fmt"
 	"net/http"
 	"slices"
 
-	"rescind/internal/crosssite"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
+	"rescind/internal/network/crosssite"
 )
 
 // errCrossSiteCookie matches ErrNoToken, so an optional route passes the request as anonymous. Its status is 403,

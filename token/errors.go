@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/token/internal/strict"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 )
 
 // A request can use these headers to ask for a fresher check than the node and the route require. In lower case,

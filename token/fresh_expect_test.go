@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 )
 
 type expectingChecker struct {

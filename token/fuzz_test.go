@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 	"rescind/token/jwe"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"rescind/internal/preset"
+	"rescind/internal/tokens/preset"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"

@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 	"rescind/token/internal/strict"
 )
 

@@ -1,6 +1,6 @@
 package token
 
-// This file applies the settings that a follower inherits from its parent. Package internal/issuertext decides which
+// This file applies the settings that a follower inherits from its parent. Package internal/logout/issuertext decides which
 // settings those are.
 //
 // Inheriting reads no file and validates nothing. The parent has validated its values, and they can arrive at any time,

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/token/internal/names"
 )
 

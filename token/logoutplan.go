@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/duration"
-	"rescind/internal/problem"
-	"rescind/internal/secret"
+	"rescind/internal/base/duration"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/secret"
 )
 
 // OwnLogout is what the holder of tokens sends to log out.

@@ -1,7 +1,7 @@
 package token
 
 // This file adds the records by which replicas with other settings see the logout of a token. Those replicas are the
-// token's readers. Package internal/issuertext decides who they are.
+// token's readers. Package internal/logout/issuertext decides who they are.
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/hooks"
+	"rescind/internal/tokens/hooks"
 	"rescind/token/internal/strict"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/internal/hooks"
+	"rescind/internal/tokens/hooks"
 	"rescind/rescindtest"
 	"rescind/token"
 )

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/crosssite"
-	"rescind/internal/problem"
-	"rescind/internal/secret"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/secret"
+	"rescind/internal/network/crosssite"
 )
 
 // errCrossSite matches ErrNoToken, but its status is 403, because the user is still logged in.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/hooks"
+	"rescind/internal/tokens/hooks"
 )
 
 // Option configures [Middleware].

@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // get sends a request with these Authorization headers through the middleware

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 	"rescind/token/internal/checkers"
 	"rescind/token/internal/names"
 )

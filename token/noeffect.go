@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"rescind"
-	"rescind/internal/hooks"
-	"rescind/internal/misprint"
+	"rescind/internal/base/misprint"
+	"rescind/internal/tokens/hooks"
 )
 
 // checkTarget implements hooks.Verifier.CheckTarget. A verifier without issuers, such as a standby's, cannot tell.

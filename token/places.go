@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 )
 
 // maxPresented bounds the different tokens of one request, each of which may cost a signature check.

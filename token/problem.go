@@ -3,7 +3,7 @@ package token
 import (
 	"net/http"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // Status returns the HTTP status code for an error from this package or from a node:

@@ -19,7 +19,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"

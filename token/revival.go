@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/hooks"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/tokens/hooks"
 	"rescind/token/internal/names"
 )
 

@@ -9,8 +9,8 @@ import (
 	"log/slog"
 	"slices"
 
-	"rescind/internal/keys"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
+	"rescind/internal/protocol/keys"
 	"rescind/token/jwks"
 )
 

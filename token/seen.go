@@ -26,7 +26,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/misprint"
+	"rescind/internal/base/misprint"
 )
 
 // seen records which claims the tokens of an issuer have had so far.

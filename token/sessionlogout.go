@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"rescind"
-	"rescind/internal/problem"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/base/problem"
+	"rescind/internal/tokens/sessiontoken"
 )
 
 var errUserUnknown = &problem.Error{

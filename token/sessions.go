@@ -14,8 +14,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/hooks"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/sessiontoken"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"

@@ -3,7 +3,7 @@ package token_test
 import (
 	"testing"
 
-	"rescind/internal/hooks"
+	"rescind/internal/tokens/hooks"
 )
 
 func TestShareKey(t *testing.T) {

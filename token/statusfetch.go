@@ -11,8 +11,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/base/retry"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/retry"
 	"rescind/internal/tokens/statuslist"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"

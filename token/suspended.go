@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/nodeapi"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // SuspensionChecker is a Checker that can distinguish a suspension from a revocation. *cluster.Node and

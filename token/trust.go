@@ -10,8 +10,8 @@ import (
 	"unique"
 
 	"rescind"
-	"rescind/internal/nodeapi"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/token/jwks"
 )
 

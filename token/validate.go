@@ -11,8 +11,8 @@ import (
 
 	"rescind"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/nodeapi"
-	"rescind/internal/preset"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/tokens/preset"
 	"rescind/token/internal/names"
 	"rescind/token/jwe"
 )

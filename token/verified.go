@@ -9,8 +9,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/rotation"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
+	"rescind/internal/tokens/rotation"
 	"rescind/token/internal/strict"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // Warnings returns sentences that explain why a revocation with this issuer and scope may match no token, or more

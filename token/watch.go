@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // Watcher notifies callers when a token is revoked. *cluster.Node implements it.

@@ -57,9 +57,9 @@ quick_races() {
   local fleets='LargeFleetRepeatsLostMessages|ParentInALargeFleet.*'
   race_test -parallel 6 -run "^Test($spread|$stores|$callers|$leases|$fleets|$set)\$" ./internal/engine ./filter || code=1
   # The slowest packages come first, so that all processors are busy until the end.
-  race_test ./follow ./guard/... ./internal/storage/sqllog ./internal/storage/sqldb ./internal/sessionstore \
+  race_test ./follow ./guard/... ./internal/storage/sqllog ./internal/storage/sqldb ./internal/storage/sessionstore \
     ./follow/follower ./follow/stream ./gossip/transport ./internal/network/seal ./internal/replica \
-    ./internal/freshness ./internal/lease || code=1
+    ./internal/protocol/freshness ./internal/protocol/lease || code=1
   return $code
 }
 

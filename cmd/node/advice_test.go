@@ -19,7 +19,7 @@ var advisedCommand = regexp.MustCompile(`'rescind ([^']+)'`)
 // TestTextsNameSettings does the same for settings.
 func TestAdviceNamesRealCommands(t *testing.T) {
 	root, found := commands(), 0
-	for _, text := range stringsIn(t, "../../internal/server", "../../internal/problem") {
+	for _, text := range stringsIn(t, "../../internal/server", "../../internal/base/problem") {
 		for _, match := range advisedCommand.FindAllStringSubmatch(text, -1) {
 			found++
 			command, rest, err := root.Find(strings.Fields(match[1]))

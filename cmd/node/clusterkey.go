@@ -15,8 +15,8 @@ import (
 
 	"rescind/cmd/node/internal/client"
 	"rescind/follow/stream"
-	"rescind/internal/keys"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
+	"rescind/internal/protocol/keys"
 )
 
 // rotationSteps has what each command does, and what the operator does afterwards.

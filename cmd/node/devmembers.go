@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"rescind/gossip"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // devMembersFile, in the data directory of 'rescind dev', holds the member list. The file is missing until a run

@@ -18,7 +18,7 @@ import (
 	"rescind"
 	"rescind/cmd/node/internal/client"
 	"rescind/follow/stream"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )

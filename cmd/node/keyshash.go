@@ -11,7 +11,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"rescind/cmd/node/internal/client"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 func keysHashCommand() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"net/url"
 
 	"rescind"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // decide suspends or reinstates the user of the trial by HTTP.

@@ -14,7 +14,7 @@ import (
 
 	"rescind/cmd/node/internal/client"
 	"rescind/cmd/node/internal/server"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/token"
 	"rescind/token/signing"
 )

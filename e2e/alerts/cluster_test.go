@@ -17,7 +17,7 @@ import (
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/gossip"
 	"rescind/gossip/transport"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 	"rescind/internal/testing/natstest"
 	"rescind/internal/testing/netfault"
 )

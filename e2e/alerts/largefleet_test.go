@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"rescind/cmd/node/e2e/internal/launch"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/testing/sqltest"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport"
-	"rescind/internal/keys"
+	"rescind/internal/base/retry"
+	"rescind/internal/protocol/keys"
 	local "rescind/internal/replica"
-	"rescind/internal/retry"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/storetest"

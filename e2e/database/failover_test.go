@@ -9,7 +9,7 @@ import (
 
 	"rescind/cmd/node/e2e/internal/api"
 	"rescind/cmd/node/e2e/internal/site"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )

@@ -11,7 +11,7 @@ import (
 
 	"rescind/cmd/node/e2e/internal/judge"
 	"rescind/cmd/node/e2e/internal/site"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // These limits are the documented ones. They are repeated here, so that a change in the store cannot relax them.

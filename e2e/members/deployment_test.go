@@ -19,7 +19,7 @@ import (
 	"rescind"
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/cmd/node/e2e/internal/site"
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/diskstore"
 	"rescind/internal/storage/durable"
 )

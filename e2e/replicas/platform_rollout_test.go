@@ -13,7 +13,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/cmd/node/e2e/internal/site"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 func expectNoWarnings(p *site.Site) {

@@ -14,8 +14,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/retry"
-	"rescind/internal/rules"
+	"rescind/internal/base/retry"
+	"rescind/internal/base/rules"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"

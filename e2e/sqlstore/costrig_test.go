@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/internal/storage/sqldb"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"

@@ -15,11 +15,11 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"rescind/guard/sessions"
-	"rescind/internal/keys"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/leaks"
 	"rescind/internal/testing/sqltest"
+	"rescind/internal/tokens/sessiontoken"
 )
 
 // failureLogger is a connector that logs each failed statement with its values, as a tracer or an ORM does.

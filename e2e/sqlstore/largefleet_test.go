@@ -15,8 +15,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/fleet"
 	"rescind/internal/network/embedded"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/server/diagnosis"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"

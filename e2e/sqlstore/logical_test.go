@@ -10,7 +10,7 @@ import (
 
 	"rescind/cmd/node/internal/client"
 	"rescind/guard/sessions"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/internal/storage/sqldb"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"

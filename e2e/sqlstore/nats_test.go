@@ -17,9 +17,9 @@ import (
 
 	"rescind/cluster"
 	"rescind/guard/gossipguard"
-	"rescind/internal/fleet"
-	"rescind/internal/keys"
 	"rescind/internal/network/seal"
+	"rescind/internal/protocol/fleet"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )

@@ -12,8 +12,8 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/follow/stream"
-	"rescind/internal/keys"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"rescind/guard/sessions"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 	"rescind/token"

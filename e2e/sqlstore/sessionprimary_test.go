@@ -15,7 +15,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/sessions"
 	"rescind/guard/sqlguard"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/internal/testing/sqltest"
 	"rescind/token"
 )

@@ -22,7 +22,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/auto"
 	"rescind/guard/sqlguard"
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/sqldb"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"

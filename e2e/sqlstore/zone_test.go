@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )

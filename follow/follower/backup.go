@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"rescind"
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/backup"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/replica"
-	"rescind/internal/telemetry"
 )
 
 // noticeFor is how long Status reports a conflict between parents after it was last seen. A follower changes

@@ -10,11 +10,11 @@ import (
 
 	"rescind"
 	"rescind/follow/stream"
-	"rescind/internal/keys"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/secret"
 	"rescind/internal/network/netpolicy"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/replica"
-	"rescind/internal/rules"
-	"rescind/internal/secret"
 )
 
 // Config configures a follower. Parents is required. Key is also required if any address is not a loopback address.

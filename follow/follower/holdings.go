@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"rescind"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 )
 
 // MayHold implements token.HoldingsChecker.

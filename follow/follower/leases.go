@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind/follow"
-	"rescind/internal/lease"
+	"rescind/internal/protocol/lease"
 	"rescind/internal/replica"
 )
 

@@ -12,7 +12,7 @@ import (
 	"rescind/follow"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/lease"
+	"rescind/internal/protocol/lease"
 	"rescind/internal/replica"
 	"rescind/internal/testing/fixtures"
 )

@@ -9,8 +9,8 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/problem"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/telemetry"
 )
 
 // The delay before a refused write is retried doubles from retryMin to retryMax. While the

@@ -9,8 +9,8 @@ import (
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/base/rules"
 	"rescind/internal/replica"
-	"rescind/internal/rules"
 )
 
 // memberWait is how long a caller waits for a member's answer if the caller's context has no deadline.

@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // scriptedMembers accepts every request. Its receipts name the next of its origins, as after a move.

@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/follow/follower"
-	"rescind/internal/telemetry/promtable"
+	"rescind/internal/base/telemetry/promtable"
 )
 
 // Of returns a collector of n's metrics for the caller to register. Each scrape calls n.Status once. Package

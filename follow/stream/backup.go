@@ -1,6 +1,6 @@
 package stream
 
-import "rescind/internal/keys"
+import "rescind/internal/protocol/keys"
 
 // BackupKey returns the key that encrypts the backups of followers and relays. Members derive
 // the same key from the cluster's secret. It does not open the backups of members.

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"rescind/follow"
+	"rescind/internal/base/secret"
+	"rescind/internal/base/userfile"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/secret"
-	"rescind/internal/userfile"
 )
 
 // dialWait limits one Dial, from the DNS lookup to the end of the TLS handshake.

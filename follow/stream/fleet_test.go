@@ -18,9 +18,9 @@ import (
 	"rescind/follow"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/freshness"
-	"rescind/internal/lease"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/freshness"
+	"rescind/internal/protocol/lease"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/replica"
 )
 

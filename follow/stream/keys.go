@@ -12,8 +12,8 @@ import (
 	"math/big"
 	"time"
 
-	"rescind/internal/keys"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
+	"rescind/internal/protocol/keys"
 )
 
 // These prefixes start the text form of a key, so that people and secret scanners can recognise it.

@@ -8,9 +8,9 @@ import (
 	"regexp"
 	"strings"
 
-	"rescind/internal/keys"
-	"rescind/internal/secret"
-	"rescind/internal/userfile"
+	"rescind/internal/base/secret"
+	"rescind/internal/base/userfile"
+	"rescind/internal/protocol/keys"
 )
 
 // keyBytes is the size of the three parts of a follower's or a relay's key.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 )
 
 func inBase64(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/freshness"
+	"rescind/internal/protocol/freshness"
 	"rescind/internal/replica"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"rescind"
 	"rescind/follow/stream"
-	"rescind/internal/freshness"
-	"rescind/internal/lease"
+	"rescind/internal/protocol/freshness"
+	"rescind/internal/protocol/lease"
 )
 
 // twoReplicas starts followers of the first parent. Their one address then leads to both parents.

@@ -19,10 +19,10 @@ import (
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/secret"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/network/admission"
-	"rescind/internal/rules"
-	"rescind/internal/secret"
-	"rescind/internal/telemetry"
 )
 
 const (

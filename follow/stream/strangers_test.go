@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 )
 
 // farListener makes its connections look as if they came from 10.0.0.host.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"rescind/internal/fleet"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
+	"rescind/internal/protocol/fleet"
 )
 
 // MemberlistConfig configures a [Memberlist] transport.

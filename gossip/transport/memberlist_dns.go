@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // otherFamilyWithin is how long a lookup that has addresses of one IP family waits for those of the other.

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rescind/internal/base/retry"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/network/natsconn"
-	"rescind/internal/retry"
-	"rescind/internal/telemetry"
 )
 
 const (

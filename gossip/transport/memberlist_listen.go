@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 )
 
 // uniqueName returns a name for this process in memberlist's member table. An entry in that table outlives a crash

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/fleet"
+	"rescind/internal/base/retry"
 	"rescind/internal/network/natsconn"
-	"rescind/internal/retry"
+	"rescind/internal/protocol/fleet"
 )
 
 // watchPaths periodically tests UDP and TCP connectivity to each member (a path check), until ctx ends.

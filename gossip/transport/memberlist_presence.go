@@ -13,9 +13,9 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"rescind/internal/base/retry"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/retry"
-	"rescind/internal/telemetry"
 )
 
 // presence is this process's entry in memberlist's member table: a name and an advertised address. Memberlist

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 // rememberGone is how long a member that left or died stays in the roster, unless it returns.

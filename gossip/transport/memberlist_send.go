@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // Broadcast sends msg to all other members that are known to be alive. It never blocks. If a queue is full, the

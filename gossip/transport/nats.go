@@ -12,10 +12,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"rescind/internal/base/retry"
+	"rescind/internal/base/secret"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/network/natsconn"
-	"rescind/internal/retry"
-	"rescind/internal/secret"
-	"rescind/internal/telemetry"
 )
 
 // NATSConfig configures a [NATS] transport.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"rescind/internal/base/retry"
 	"rescind/internal/network/natsconn"
-	"rescind/internal/retry"
 )
 
 // A working NATS connection does not prove that messages arrive. A server may allow publishing but not subscribing, or

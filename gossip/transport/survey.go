@@ -16,9 +16,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"rescind/internal/base/retry"
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/protocol/survey"
-	"rescind/internal/retry"
 )
 
 const (

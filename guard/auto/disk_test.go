@@ -22,7 +22,7 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/guard"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/rescindtest"
 	"rescind/token"

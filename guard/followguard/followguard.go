@@ -33,7 +33,7 @@ import (
 	"rescind/follow/follower"
 	"rescind/guard"
 	"rescind/guard/internal/opening"
-	"rescind/internal/issuertext"
+	"rescind/internal/logout/issuertext"
 	"rescind/internal/wiring/settingtext"
 	"rescind/token"
 )

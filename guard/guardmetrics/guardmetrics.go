@@ -15,8 +15,8 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/followermetrics"
 	"rescind/guard"
+	"rescind/internal/base/telemetry/promtable"
 	"rescind/internal/engine/membermetrics"
-	"rescind/internal/telemetry/promtable"
 	"rescind/token/tokenmetrics"
 )
 

@@ -13,12 +13,12 @@ import (
 
 	"rescind"
 	"rescind/guard/internal/host"
-	"rescind/internal/hooks"
-	"rescind/internal/issuertext"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/retry"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
-	"rescind/internal/retry"
-	"rescind/internal/sessionstore"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/storage/sessionstore"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

@@ -6,9 +6,9 @@ import (
 	"net/url"
 	"strings"
 
-	"rescind/internal/crosssite"
-	"rescind/internal/sessionstore"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/network/crosssite"
+	"rescind/internal/storage/sessionstore"
+	"rescind/internal/tokens/sessiontoken"
 	"rescind/token"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/internal/preset"
-	"rescind/internal/problem"
-	"rescind/internal/sessionstore"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/base/problem"
+	"rescind/internal/storage/sessionstore"
+	"rescind/internal/tokens/preset"
+	"rescind/internal/tokens/sessiontoken"
 )
 
 // ErrNoUser is the error with which Config.Claims reports that the user does not exist. It ends the session, and has

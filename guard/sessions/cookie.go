@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/crosssite"
-	"rescind/internal/sessionstore"
+	"rescind/internal/network/crosssite"
+	"rescind/internal/storage/sessionstore"
 	"rescind/token"
 )
 

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/sessions"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/rescindtest"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/token"
 )
 

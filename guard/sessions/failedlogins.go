@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/issuertext"
-	"rescind/internal/problem"
-	"rescind/internal/sessionstore"
+	"rescind/internal/base/problem"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/storage/sessionstore"
 )
 
 var errForeign = &problem.Error{

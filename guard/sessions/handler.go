@@ -7,9 +7,9 @@ import (
 	"net/http"
 
 	"rescind"
-	"rescind/internal/crosssite"
+	"rescind/internal/base/problem"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
+	"rescind/internal/network/crosssite"
 	"rescind/token"
 )
 

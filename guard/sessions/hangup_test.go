@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind/guard/sessions"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/rescindtest"
 )
 

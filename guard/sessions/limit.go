@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"rescind"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 )
 
 // admit stores the row of a login, and then ends the sessions that the login displaces: the one whose cookie it

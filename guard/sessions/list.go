@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
-	"rescind/internal/sessionstore"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/base/problem"
+	"rescind/internal/storage/sessionstore"
+	"rescind/internal/tokens/sessiontoken"
 	"rescind/token"
 )
 

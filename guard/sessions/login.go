@@ -12,9 +12,9 @@ import (
 	"unicode/utf8"
 
 	"rescind"
-	"rescind/internal/problem"
-	"rescind/internal/retry"
-	"rescind/internal/sessionstore"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/retry"
+	"rescind/internal/storage/sessionstore"
 	"rescind/token"
 )
 

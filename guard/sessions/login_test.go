@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/guard/sessions"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/rescindtest"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/internal/logout"
-	"rescind/internal/sessionstore"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/storage/sessionstore"
+	"rescind/internal/tokens/sessiontoken"
 )
 
 // finder lets the guard's logouts take the tokens of sessions. It implements sessiontoken.Finder. Its methods have no

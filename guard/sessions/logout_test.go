@@ -10,7 +10,7 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/sessions"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/rescindtest"
 	"rescind/token"
 )

@@ -15,13 +15,13 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/internal/host"
-	"rescind/internal/hooks"
-	"rescind/internal/keys"
+	"rescind/internal/base/secret"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/logout"
-	"rescind/internal/secret"
-	"rescind/internal/sessionstore"
-	"rescind/internal/sessiontoken"
-	"rescind/internal/telemetry"
+	"rescind/internal/protocol/keys"
+	"rescind/internal/storage/sessionstore"
+	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/sessiontoken"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/guard/sessions"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/token"
 )
 

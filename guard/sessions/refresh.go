@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"rescind/internal/problem"
-	"rescind/internal/sessionstore"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/base/problem"
+	"rescind/internal/storage/sessionstore"
+	"rescind/internal/tokens/sessiontoken"
 	"rescind/token"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"rescind/internal/problem"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/base/problem"
+	"rescind/internal/tokens/sessiontoken"
 )
 
 const (

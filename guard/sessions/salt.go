@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 )
 
 // burstWindow is how long the requests of one page may take to arrive. When its access token expires, a page sends many

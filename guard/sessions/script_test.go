@@ -11,9 +11,9 @@ import (
 	"rescind/guard"
 	"rescind/guard/internal/host"
 	"rescind/guard/sessions"
-	"rescind/internal/hooks"
-	"rescind/internal/issuertext"
-	"rescind/internal/sessionstore"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/storage/sessionstore"
+	"rescind/internal/tokens/hooks"
 	"rescind/rescindtest"
 	"rescind/token"
 )

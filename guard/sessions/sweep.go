@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/retry"
-	"rescind/internal/sessionstore"
+	"rescind/internal/base/retry"
+	"rescind/internal/storage/sessionstore"
 	"rescind/token"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
-	"rescind/internal/sessionstore"
+	"rescind/internal/base/problem"
+	"rescind/internal/storage/sessionstore"
 	"rescind/token"
 )
 

@@ -3,7 +3,7 @@ package sessions
 import (
 	"encoding/json"
 
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 )
 
 // Tokens is the result of a login or a refresh. Its JSON is an OAuth token response (RFC 6749 section 5.1). The

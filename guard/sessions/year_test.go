@@ -13,7 +13,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/sessions"
 	"rescind/internal/engine"
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 	"rescind/token"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rescind/guard/internal/opening"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/internal/wiring/settingtext"
 )
 

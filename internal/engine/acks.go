@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // ackWaiter collects the acknowledgements of one write, and compares them with the write's plan.

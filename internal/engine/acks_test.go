@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 func TestWindowsAreForgottenAndBounded(t *testing.T) {

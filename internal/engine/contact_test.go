@@ -10,8 +10,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/base/rules"
 	"rescind/internal/replica"
-	"rescind/internal/rules"
 	"rescind/internal/testing/sqlmodel"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/recordfmt"
+	"rescind/internal/base/retry"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/replica"
-	"rescind/internal/retry"
 )
 
 // listCreator gives every list its creation record (recordfmt.Creation), and applies Config.EmptyUntil to that record.

@@ -15,7 +15,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/gossip"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/backup"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"

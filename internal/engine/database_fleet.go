@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/fleet"
 	"rescind/internal/network/delivery"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/storage/sqllog"
 )
 

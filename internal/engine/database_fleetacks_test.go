@@ -14,8 +14,8 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/fleet"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqlmodel"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/fleet"
 	"rescind/internal/network/delivery"
+	"rescind/internal/protocol/fleet"
 )
 
 // This file lets replicas with the stored key share a NATS server with the replicas of a copy of their database.

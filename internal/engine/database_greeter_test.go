@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 // registeredOrigins is the table of registrations in one database.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/lease"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/lease"
 )
 
 // A parent with a database acknowledges for its followers, because a writer waits only for the registered replicas.

@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/replica"
 	"rescind/internal/testing/sqlmodel"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind/gossip"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/storage/sqllog"
-	"rescind/internal/telemetry"
 )
 
 // admission returns the function that decides which messages the node uses.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"syscall"
 
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 // usualPort is where a replica gossips unless its settings name a port, or another process has this one.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/storage/durable"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rescind/gossip"
+	"rescind/internal/base/retry"
 	"rescind/internal/network/delivery"
-	"rescind/internal/retry"
 	"rescind/internal/storage/sqllog"
 )
 

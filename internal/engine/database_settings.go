@@ -5,8 +5,8 @@ import (
 	"context"
 	"log/slog"
 
-	"rescind/internal/issuerrow"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
+	"rescind/internal/storage/issuerrow"
 	"rescind/internal/storage/sqllog"
 )
 

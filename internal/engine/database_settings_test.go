@@ -3,7 +3,7 @@ package engine
 import (
 	"testing"
 
-	"rescind/internal/issuerrow"
+	"rescind/internal/storage/issuerrow"
 )
 
 func TestTheSettingsOfAMemberThatListensForFollowersAreNotTentative(t *testing.T) {

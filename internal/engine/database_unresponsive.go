@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind/gossip"
+	"rescind/internal/base/retry"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/retry"
 	"rescind/internal/storage/sqllog"
 )
 

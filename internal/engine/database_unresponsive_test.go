@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqlmodel"

@@ -10,7 +10,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/internal/network/admission"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // DoubleUse reports that two nodes have accepted the same one-time token. In the mode rescind.Available, that can

@@ -9,9 +9,9 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/fleet"
-	"rescind/internal/keys"
 	"rescind/internal/network/delivery"
+	"rescind/internal/protocol/fleet"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/durable"
 )
 

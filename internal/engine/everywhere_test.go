@@ -10,8 +10,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/rules"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/testing/fixtures"
 )
 

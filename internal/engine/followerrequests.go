@@ -10,7 +10,7 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/stream"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/replica"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/recordfmt"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // strictClaims enforces one-time tokens in strict mode. Before a node accepts such a token, it claims the token (marks

@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"slices"
 
-	"rescind/internal/keys"
+	"rescind/internal/base/userfile"
 	"rescind/internal/network/seal"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/durable"
-	"rescind/internal/userfile"
 )
 
 // LoadKey reads the value for Config.Key from a file, such as the cluster.key that 'rescind keys generate' writes.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/backup"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"

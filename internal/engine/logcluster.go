@@ -7,7 +7,7 @@ import (
 
 	"rescind/follow"
 	"rescind/gossip"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/internal/storage/durable"
 )
 

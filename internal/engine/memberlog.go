@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 // memberLog logs which members are connected, over any transport. In a large fleet it logs only counts, because a

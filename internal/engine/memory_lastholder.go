@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 const (

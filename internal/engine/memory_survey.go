@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // surveyor asks the transports what they see of other replicas. A survey blocks on DNS lookups and connections, so

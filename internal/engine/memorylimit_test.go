@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/internal/testing/fixtures"
 )
 

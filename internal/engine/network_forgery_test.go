@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 	"rescind/internal/testing/fixtures"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 	"rescind/internal/testing/fixtures"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"rescind"
 	"rescind/filter"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/replica"
-	"rescind/internal/rules"
-	"rescind/internal/telemetry"
 )
 
 // Consume implements [rescind/cluster.Node.Consume].

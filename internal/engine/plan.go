@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/freshness"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
+	"rescind/internal/protocol/freshness"
 )
 
 // This file decides how long a write waits. The function planWrite says for whom it waits, the array named waits sets

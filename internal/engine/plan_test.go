@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/recordfmt"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
+	"rescind/internal/protocol/recordfmt"
 )
 
 var (

@@ -10,8 +10,8 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/gossip"
-	"rescind/internal/lease"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
+	"rescind/internal/protocol/lease"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/sqlmodel"
 )

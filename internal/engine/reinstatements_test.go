@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/testing/fixtures"
 )
 

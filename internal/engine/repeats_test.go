@@ -14,9 +14,9 @@ import (
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/base/rules"
 	"rescind/internal/logout"
-	"rescind/internal/nodeapi"
-	"rescind/internal/rules"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"

@@ -8,10 +8,10 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/nodeapi"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
-	"rescind/internal/rules"
-	"rescind/internal/telemetry"
 )
 
 // Revoke implements [rescind/cluster.Node.Revoke].

@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/internal/testing/fixtures"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"rescind/gossip"
+	"rescind/internal/base/rules"
 	"rescind/internal/network/delivery"
-	"rescind/internal/rules"
 )
 
 // With both transports, NATS is the standby for the most frequent messages, because a second copy of each would more

@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/rules"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/telemetry"
 )
 
 // Heartbeats and repair would hide a missing repeat or acknowledgement, at the cost of up to 250 ms. The test therefore

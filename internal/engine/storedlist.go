@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/replica"
 )
 

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/hooks"
 	"rescind/internal/logout"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/storage/sqllog"
+	"rescind/internal/tokens/hooks"
 )
 
 // The second member has no gossip, so each wait for it takes a whole lease.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // takeover keeps a starting member with a store unready while replicas in memory may hold revocations that it lacks.

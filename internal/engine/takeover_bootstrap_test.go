@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/internal/testing/fixtures"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/keys"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/keys"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/replica"
 )
 

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/fleet"
+	"rescind/internal/base/retry"
 	"rescind/internal/network/delivery"
-	"rescind/internal/retry"
+	"rescind/internal/protocol/fleet"
 )
 
 // This file models memberlist, DNS and NATS in memory, for nodes in a bubble of testing/synctest. The models

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/nodeapi"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // audit logs who asked for req.Revocation, and the result. The records of req.Before belong to that revocation, and

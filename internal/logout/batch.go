@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/hooks"
-	"rescind/internal/nodeapi"
-	"rescind/internal/recordfmt"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/tokens/hooks"
 )
 
 const (

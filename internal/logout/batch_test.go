@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 )
 
 // purposeRecorder is a node that notes the purpose of each revocation.

@@ -13,8 +13,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/internal/hooks"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/tokens/hooks"
 	"rescind/rescindtest"
 	"rescind/token"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // unconfirmedNoteForUsers replaces the note of an unconfirmed receipt, whose reason may name nodes and settings.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/tokens/sessiontoken"
 	"rescind/token"
 )
 

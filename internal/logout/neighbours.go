@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/hooks"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/tokens/hooks"
 )
 
 // warningsOfNeighbours is WarningsOf for a suspension or a reinstatement that has just been stored.

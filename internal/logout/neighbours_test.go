@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/rescindtest"
 )
 

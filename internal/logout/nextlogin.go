@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"rescind/internal/duration"
-	"rescind/internal/retry"
-	"rescind/internal/rules"
+	"rescind/internal/base/duration"
+	"rescind/internal/base/retry"
+	"rescind/internal/base/rules"
 	"rescind/token"
 )
 

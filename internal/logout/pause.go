@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
-	"rescind/internal/retry"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/retry"
 )
 
 // An HTTP request carries no date, so a node dates it on arrival. That is right while the caller waits for the answer.

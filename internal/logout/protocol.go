@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"rescind"
-	"rescind/internal/nodeapi"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // Protocol defines the answers for one kind of caller. A logout has one of three results:

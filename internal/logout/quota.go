@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
-	"rescind/internal/rules"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/rules"
 )
 
 const (

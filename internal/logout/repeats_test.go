@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/logout"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/rescindtest"
 )
 

@@ -13,9 +13,9 @@ import (
 	"strings"
 
 	"rescind"
-	"rescind/internal/problem"
-	"rescind/internal/rules"
-	"rescind/internal/userfile"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/userfile"
 )
 
 // refreshTokenNames are the names under which clients send a refresh token: OAuth's, that of most JavaScript code, and

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/duration"
-	"rescind/internal/problem"
+	"rescind/internal/base/duration"
+	"rescind/internal/base/problem"
 )
 
 // Confirmation parses ?ack= and ?timeout=, which say on how many nodes a revocation must be durable and how long to

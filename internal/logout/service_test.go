@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // node gives the answers that the test has set, and records the requests.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // Receivers of security events apply the last one that they get.

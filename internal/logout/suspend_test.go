@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/hooks"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/tokens/hooks"
 	"rescind/rescindtest"
 )
 

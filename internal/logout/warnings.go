@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/misprint"
-	"rescind/internal/problem"
+	"rescind/internal/base/misprint"
+	"rescind/internal/base/problem"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/nodeapi"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Suspension validates the arguments of a Suspend and returns the request to pass to Decide, here or at a member.

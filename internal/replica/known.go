@@ -3,7 +3,7 @@ package replica
 import (
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // CheckerFor returns a checker that answers as [Replica.Check] does for any token, and faster for t. It retains the

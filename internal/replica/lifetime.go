@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // The lifetime record says that some node of this list has accepted tokens of a certain lifetime. It refuses no token.

@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // LoneConfig configures a Lone node. Now and MaxLifetime are required.

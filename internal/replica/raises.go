@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // LifetimeAt returns the longest lifetime that the list allows a token with this time of issue, as of the latest call

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Record validates the arguments of a Revoke and returns the record to store. An expiry that

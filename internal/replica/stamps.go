@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // maxStamps bounds the subjects that a Stamps remembers.

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"rescind"
-	"rescind/internal/nodeapi"
-	"rescind/internal/progress"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/protocol/progress"
 )
 
 // maxVersions bounds the versions in one call of WaitFor.

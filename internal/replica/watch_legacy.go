@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // A legacy record (see package recordfmt) can arrive while a token is watched, by a restore or while

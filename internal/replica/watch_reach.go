@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 // maxFormer limits how many former origins a node remembers.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Tokens are watched tokens. Its zero value is not ready for use, see NewTokens.

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // TestTokensModel compares the lists with the obvious thing.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 // beginWait calls WaitFor in the background, and returns when the call blocks or has returned.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 const (

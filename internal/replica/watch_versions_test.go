@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 func TestVersionsHaveOneForm(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 func TestRefusalSaysWhetherALaterLoginEndedTheSession(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 	"rescind/token/internal/strict"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"rescind/internal/problem"
-	"rescind/internal/secret"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/secret"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 )

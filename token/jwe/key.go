@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"slices"
 
-	"rescind/internal/keys"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
+	"rescind/internal/protocol/keys"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // maxNameless limits the number of keys without a kid, because a forged token costs a signature check with each.

@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/token/internal/strict"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"rescind"
-	"rescind/internal/problem"
-	"rescind/internal/secret"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/secret"
 )
 
 // Key is a key that has passed every check and may verify signatures.

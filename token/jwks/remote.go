@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/retry"
+	"rescind/internal/base/secret"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/retry"
-	"rescind/internal/secret"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 )
 
 // minDistinctBytes distinguishes "aaaa..." and "secretsecret..." from random secrets. The chance that 32 random bytes,

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )

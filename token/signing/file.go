@@ -9,7 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )

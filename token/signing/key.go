@@ -9,7 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 	"rescind/token/jwks"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 	"rescind/token/internal/names"
 	"rescind/token/jwks"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"strings"
 	"testing"
 	"time"

@@ -10,7 +10,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"rescind/internal/crosssite"
+	"rescind/internal/network/crosssite"
 	"rescind/token"
 )
 

@@ -35,8 +35,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"rescind/internal/hooks"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

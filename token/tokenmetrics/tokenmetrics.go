@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"rescind/internal/telemetry/promtable"
+	"rescind/internal/base/telemetry/promtable"
 	"rescind/token"
 	"rescind/token/issuer"
 )

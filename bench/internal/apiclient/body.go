@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 var (

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/net/html"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // field is a text in an answer, and its place.

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // compactForm matches the three parts of a signed JWT, or the five of an encrypted one.

@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // BalancerConnections is the number of connections over which requests to a load balancer take turns. A balancer of TCP

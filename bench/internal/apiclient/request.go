@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // send makes one request. It uses a pool directly, and a pool follows no redirect.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // Token is a token, with all else that its login has returned. The zero value is no token.

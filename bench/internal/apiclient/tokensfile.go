@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 const maxTokensFile = 64 << 20

@@ -13,10 +13,10 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/cluster"
-	"rescind/internal/nodeapi"
-	"rescind/internal/recordfmt"
-	"rescind/internal/rotation"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/tokens/rotation"
 )
 
 const (

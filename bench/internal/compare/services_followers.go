@@ -14,7 +14,7 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/cluster"
 	"rescind/follow/follower"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/internal/testing/netfault"
 )
 

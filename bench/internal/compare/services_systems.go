@@ -18,7 +18,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/guard"
 	"rescind/guard/followguard"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/internal/wiring/config"
 )
 

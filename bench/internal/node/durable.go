@@ -13,7 +13,7 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // RunDurable runs bench durable. Each journal gets the same writers, and a new directory in each round.

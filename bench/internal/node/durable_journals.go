@@ -19,7 +19,7 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/cluster"
 	"rescind/internal/network/embedded"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // journal keeps records. It is safe for concurrent use.

@@ -16,7 +16,7 @@ import (
 	"rescind/bench/internal/report"
 	"rescind/cluster"
 	"rescind/filter"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // writeRate is how many revocations a second are made while checks are timed.

@@ -18,7 +18,7 @@ import (
 	"rescind/filter"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/replica"
 )
 

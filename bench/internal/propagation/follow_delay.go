@@ -19,7 +19,7 @@ import (
 	"rescind/follow"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/replica"
 	"rescind/internal/testing/netfault"
 )

@@ -21,7 +21,7 @@ import (
 	"rescind/follow"
 	"rescind/follow/stream"
 	"rescind/gossip"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/replica"
 )
 

@@ -13,7 +13,7 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // join measures how long a new follower takes to be ready, in turn with the same bytes over TCP.

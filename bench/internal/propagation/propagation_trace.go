@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind/bench/internal/report"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // place selects the node at which a segment ends.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // TestSplit follows a revocation from n0 to n2, which refuses it after 100 ns. Mark i is made after i+1 ns.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // Progress shows how far a benchmark is: a bar on a terminal, and otherwise, or with NO_COLOR, one line for each step.

@@ -10,7 +10,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/gossip"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/testing/gossiptest"
 )
 

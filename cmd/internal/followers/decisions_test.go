@@ -13,7 +13,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/follow/follower"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 )

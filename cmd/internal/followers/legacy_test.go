@@ -14,7 +14,7 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/gossip/transport"
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/backup"
 	"rescind/internal/testing/fixtures"
 )

@@ -14,7 +14,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/backup"
 	"rescind/internal/testing/fixtures"
 	"rescind/rescindtest"

@@ -9,7 +9,7 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/stream"
-	"rescind/internal/lease"
+	"rescind/internal/protocol/lease"
 	"rescind/internal/testing/recorded"
 )
 

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // These flags form the first byte of an encoded Part.

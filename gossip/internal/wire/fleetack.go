@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 
 	"rescind"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 )
 
 // The replicas of a large fleet exchange no heartbeats, so they do not know each other's public keys. A batch that asks

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 )
 
 func exampleFleetAck() *Ack {

@@ -3,7 +3,7 @@ package wire
 import (
 	"slices"
 
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // legacyBit is set in the version byte of every message that carries a legacy record. A legacy record identifies tokens

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // A release that compares the whole first byte with its versions must refuse every message that

@@ -7,7 +7,7 @@ import (
 	"crypto/subtle"
 	"encoding/binary"
 
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 )
 
 // A member must not be able to send an acknowledgement or a batch in another member's name. A forged acknowledgement

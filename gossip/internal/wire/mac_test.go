@@ -3,7 +3,7 @@ package wire
 import (
 	"testing"
 
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 )
 
 func TestMACBindsKeySenderEpochAndBody(t *testing.T) {

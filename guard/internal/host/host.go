@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/issuertext"
+	"rescind/internal/base/secret"
 	"rescind/internal/logout"
-	"rescind/internal/secret"
+	"rescind/internal/logout/issuertext"
 	"rescind/token"
 )
 

@@ -8,8 +8,8 @@ import (
 	"rescind/guard"
 	"rescind/guard/internal/opening"
 	"rescind/internal/engine"
-	"rescind/internal/issuerrow"
-	"rescind/internal/issuertext"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/storage/issuerrow"
 	"rescind/token"
 )
 

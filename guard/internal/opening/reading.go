@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/internal/wiring/settingtext"
 )
 

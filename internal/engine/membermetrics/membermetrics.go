@@ -4,8 +4,8 @@ package membermetrics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"rescind/internal/base/telemetry/promtable"
 	"rescind/internal/engine"
-	"rescind/internal/telemetry/promtable"
 )
 
 type (

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"rescind"
+	"rescind/internal/base/telemetry/promtable"
 	"rescind/internal/engine"
 	"rescind/internal/network/delivery"
-	"rescind/internal/telemetry/promtable"
 )
 
 // status is a node's status at the moment of a scrape.

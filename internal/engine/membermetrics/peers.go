@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/telemetry/promtable"
 	"rescind/internal/engine"
-	"rescind/internal/telemetry/promtable"
 )
 
 // These constants limit how many peers get their own series. Peer names come from the network, so a cluster whose

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
+	"rescind/internal/base/telemetry"
 	"rescind/internal/network/natsconn"
-	"rescind/internal/telemetry"
 )
 
 // serverLog adapts the embedded server's log to slog. Notices become debug messages. Warnings and errors are

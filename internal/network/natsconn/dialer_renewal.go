@@ -8,7 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // maxRenewalPause is the longest pause between two trials of new files.

@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // repairEvery is how often a Link looks for the faults that the NATS client does not repair.

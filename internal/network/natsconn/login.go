@@ -9,8 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"rescind/internal/secret"
-	"rescind/internal/userfile"
+	"rescind/internal/base/secret"
+	"rescind/internal/base/userfile"
 )
 
 // Login names the files. At most one of CredsFile, NKeyFile, TokenFile and User is set; a client certificate goes with

@@ -8,7 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 )
 
 // Identity is a Login as one connection uses it.

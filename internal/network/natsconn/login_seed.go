@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // credsOption is nats.UserCredentials for a file that package userfile reads, at each connection.

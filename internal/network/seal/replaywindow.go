@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 // These limits bound the memory of a Guard, which uses about 8 KiB for each process that is still sending.

@@ -4,8 +4,8 @@ import (
 	"crypto/cipher"
 	"sync"
 
-	"rescind/internal/fleet"
 	"rescind/internal/network/admission"
+	"rescind/internal/protocol/fleet"
 )
 
 // maxSalts limits the number of cached ciphers. Each running member needs one. A cache miss costs a key derivation,

@@ -11,9 +11,9 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"rescind/internal/keys"
+	"rescind/internal/base/secret"
 	"rescind/internal/network/delivery"
-	"rescind/internal/secret"
+	"rescind/internal/protocol/keys"
 )
 
 // An encrypted message has this layout, with sizes in bytes:

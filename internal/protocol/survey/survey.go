@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/progress"
+	"rescind/internal/protocol/progress"
 )
 
 // Patience is the longest that a node waits for a platform to catch up: for DNS to list an address, or for a network

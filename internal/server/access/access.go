@@ -20,9 +20,9 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"rescind/internal/nodeapi"
-	"rescind/internal/problem"
-	"rescind/internal/secret"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/secret"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/token"
 )
 

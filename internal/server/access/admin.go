@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/token"
 )
 

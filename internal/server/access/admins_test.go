@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/apitest"
 )

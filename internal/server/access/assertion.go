@@ -15,8 +15,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/internal/problem"
-	"rescind/internal/recordfmt"
+	"rescind/internal/base/problem"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/token/jwks"
 )
 

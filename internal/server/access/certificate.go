@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 )
 
 // Certificates configures which TLS client certificates grant administrator access.

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/token/jwks"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // maxCallers bounds the memory of a limit. Beyond it, an arbitrary caller is forgotten, and may then continue slightly

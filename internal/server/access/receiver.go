@@ -1,6 +1,6 @@
 package access
 
-import "rescind/internal/secret"
+import "rescind/internal/base/secret"
 
 // Receiver configures a system that is notified of revocations, by push or by poll.
 type Receiver struct {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/engine"
-	"rescind/internal/problem"
 	"rescind/internal/server/access"
 	"rescind/internal/server/wire"
 	"rescind/internal/storage/backup"

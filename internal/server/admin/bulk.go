@@ -12,11 +12,11 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"rescind/internal/base/problem"
+	"rescind/internal/base/userfile"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/internal/server/revoke"
 	"rescind/internal/server/wire"
-	"rescind/internal/userfile"
 )
 
 const (

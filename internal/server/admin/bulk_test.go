@@ -15,7 +15,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/admin"
 	"rescind/internal/server/wire"
 	"rescind/internal/testing/apitest"

@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/internal/engine"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/server/diagnosis"
 	"rescind/internal/server/wire"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/engine"
-	"rescind/internal/problem"
 	"rescind/internal/server/sse"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/testing/apitest"
 	"rescind/internal/testing/fixtures"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/admin"
 	"rescind/internal/testing/apitest"
 	"rescind/token"

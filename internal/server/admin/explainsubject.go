@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 	"rescind/internal/logout"
 	"rescind/internal/server/wire"
 	"rescind/token"

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/internal/hooks"
 	"rescind/internal/server/admin"
 	"rescind/internal/testing/apitest"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

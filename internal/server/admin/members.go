@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
+	"rescind/internal/base/problem"
 	"rescind/internal/engine"
-	"rescind/internal/problem"
 	"rescind/internal/server/access"
 )
 

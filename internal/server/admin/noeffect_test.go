@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/testing/apitest"
 	"rescind/token"
 	"rescind/token/signing"

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/userfile"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/internal/server/revoke"
 	"rescind/internal/server/wire"
-	"rescind/internal/userfile"
 	"rescind/token"
 )
 

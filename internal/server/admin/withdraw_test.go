@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/testing/apitest"
 )
 

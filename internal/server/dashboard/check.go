@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/token"
 )
 

@@ -25,8 +25,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/secret"
 	"rescind/internal/engine"
-	"rescind/internal/secret"
 	"rescind/internal/server/diagnosis"
 	"rescind/token"
 )

@@ -11,7 +11,7 @@ import (
 	"rescind"
 	"rescind/gossip/transport"
 	"rescind/internal/engine"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/server/diagnosis"
 )
 

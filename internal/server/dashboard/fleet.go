@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"rescind/internal/base/telemetry"
 	"rescind/internal/engine"
 	"rescind/internal/server/diagnosis"
-	"rescind/internal/telemetry"
 )
 
 // fleet is what a node knows of the followers below it. It lists the direct followers and, for each relay, the number

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind/internal/engine"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/server/diagnosis"
 )
 

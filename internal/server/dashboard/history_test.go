@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/engine"
 	"rescind/internal/server/diagnosis"
-	"rescind/internal/telemetry"
 )
 
 // statusAfter is a node that accepts two sid a second, acknowledged in 2 ms.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/duration"
-	"rescind/internal/misprint"
-	"rescind/internal/userfile"
+	"rescind/internal/base/duration"
+	"rescind/internal/base/misprint"
+	"rescind/internal/base/userfile"
 )
 
 // Action is what a Form does with a subject instead of logging it out. The zero value revokes.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math"
 
+	"rescind/internal/base/telemetry"
 	"rescind/internal/engine"
-	"rescind/internal/telemetry"
 )
 
 // clusterMap is the drawing of a node, the members and the transports that it

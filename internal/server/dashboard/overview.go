@@ -9,9 +9,9 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/engine"
 	"rescind/internal/server/diagnosis"
-	"rescind/internal/telemetry"
 )
 
 // maxRows bounds tables, whose rows come from the network.

@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 
 	"rescind"
-	"rescind/internal/nodeapi"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/token"
 	"rescind/token/issuer"
 )

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 	"rescind/token"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/nodeapi"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // desk is an operator who has signed in at a dashboard whose plans all succeed.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/base/userfile"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/userfile"
 )
 
 const (

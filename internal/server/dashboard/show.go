@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // showSeconds formats a duration in seconds. It shows NaN as a dash.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"rescind/internal/base/telemetry"
 	"rescind/internal/engine"
-	"rescind/internal/telemetry"
 )
 
 const maxName = 24 // of a member in a legend

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 //go:embed pages style.css script.js forms.js

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"rescind/internal/base/telemetry"
 	"rescind/internal/engine"
-	"rescind/internal/telemetry"
 )
 
 // percentiles lists the percentiles of the propagation delay that are drawn.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/nodeapi"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 )
 

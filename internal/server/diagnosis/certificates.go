@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // Certificate describes when a configured file expires: a certificate, a certificate authority or a revocation

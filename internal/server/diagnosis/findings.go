@@ -2,7 +2,7 @@ package diagnosis
 
 import (
 	"rescind"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // findings has a row for each finding that a rule reports, in alphabetical order. The node's own reasons are in

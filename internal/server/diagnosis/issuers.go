@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // Issuer is the state of an identity provider whose tokens are accepted.

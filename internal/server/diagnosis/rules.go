@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/engine"
-	"rescind/internal/telemetry"
 )
 
 func readiness(v View) []Problem {

@@ -1,6 +1,6 @@
 package diagnosis
 
-import "rescind/internal/rotation"
+import "rescind/internal/tokens/rotation"
 
 // RevocationWarning is a warning that appeared in the receipts of recent revocations, and whose cause persists.
 type RevocationWarning struct {

@@ -17,9 +17,9 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/duration"
-	"rescind/internal/problem"
-	"rescind/internal/recordfmt"
+	"rescind/internal/base/duration"
+	"rescind/internal/base/problem"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/token"
 )
 

@@ -13,7 +13,7 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/gossip"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // node is one whose records a test makes.

@@ -12,7 +12,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/follow"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // TestLegacyRecordsNeedTheKey covers the readers and followers of earlier releases: those that

@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/engine"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // decided describes a record of a suspension or a reinstatement, to help the author of a reader find a mistake.

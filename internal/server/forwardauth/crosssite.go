@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"rescind/internal/crosssite"
+	"rescind/internal/network/crosssite"
 )
 
 // usableHeaders returns the only headers of a proxy's check that may identify the caller, or nil if all may.

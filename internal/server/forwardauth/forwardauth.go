@@ -24,8 +24,8 @@ import (
 	"net/http"
 
 	"rescind"
-	"rescind/internal/problem"
-	"rescind/internal/secret"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/secret"
 	"rescind/token"
 )
 

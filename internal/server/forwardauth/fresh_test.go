@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/testing/apitest"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"rescind/internal/crosssite"
-	"rescind/internal/hooks"
+	"rescind/internal/network/crosssite"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

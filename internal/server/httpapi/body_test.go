@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/wire"
 	"rescind/internal/testing/apitest"
 )

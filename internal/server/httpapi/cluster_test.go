@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"rescind/cluster"
+	"rescind/internal/base/problem"
 	"rescind/internal/network/embedded"
-	"rescind/internal/problem"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/revoke"
 	"rescind/internal/testing/apitest"

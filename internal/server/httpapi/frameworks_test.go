@@ -10,7 +10,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/admin"
 	"rescind/internal/server/forwardauth"
 	"rescind/internal/testing/apitest"

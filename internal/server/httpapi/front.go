@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/dashboard"
 	"rescind/token"
 )

@@ -5,12 +5,12 @@ import (
 	"net/http"
 
 	"rescind/cluster"
-	"rescind/internal/hooks"
-	"rescind/internal/nodeapi"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 	"rescind/internal/server/wire"
-	"rescind/internal/telemetry"
+	"rescind/internal/tokens/hooks"
 )
 
 // Drain prepares for shutdown. From then on /readyz answers 503, so that load balancers send requests elsewhere

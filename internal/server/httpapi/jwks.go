@@ -3,7 +3,7 @@ package httpapi
 import (
 	"net/http"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/wire"
 )
 

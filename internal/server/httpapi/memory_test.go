@@ -13,7 +13,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/admin"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/statuslist"

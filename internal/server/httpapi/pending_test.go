@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/apitest"
 	"rescind/token"

@@ -3,11 +3,11 @@ package httpapi
 import (
 	"time"
 
-	"rescind/internal/hooks"
-	"rescind/internal/rotation"
+	"rescind/internal/base/telemetry/promtable"
 	"rescind/internal/server/diagnosis"
 	"rescind/internal/server/provider"
-	"rescind/internal/telemetry/promtable"
+	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/rotation"
 )
 
 // inVainFor is how long a message without effect counts against its provider.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/access"
 	"rescind/internal/server/admin"
 	"rescind/internal/server/feed"

@@ -11,7 +11,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/apitest"
 )

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 const (

@@ -3,9 +3,9 @@ package metrics
 import (
 	"time"
 
+	"rescind/internal/base/telemetry/promtable"
 	"rescind/internal/server/provider"
 	"rescind/internal/server/ssf"
-	"rescind/internal/telemetry/promtable"
 )
 
 var ofProviders = []metric[provider.Entry]{

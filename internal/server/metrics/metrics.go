@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"rescind/cluster"
+	"rescind/internal/base/telemetry/promtable"
 	"rescind/internal/engine/membermetrics"
 	"rescind/internal/network/admission"
 	"rescind/internal/server/access"
@@ -25,7 +26,6 @@ import (
 	"rescind/internal/server/forwardauth"
 	"rescind/internal/server/provider"
 	"rescind/internal/server/ssf"
-	"rescind/internal/telemetry/promtable"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/tokenmetrics"

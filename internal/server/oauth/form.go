@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"unicode/utf8"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/access"
 	"rescind/internal/server/wire"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/oauth"
 	"rescind/internal/testing/apitest"

@@ -12,7 +12,7 @@ package oauth
 import (
 	"log/slog"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/revoke"
 	"rescind/token/issuer"
 )

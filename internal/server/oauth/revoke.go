@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/userfile"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/internal/server/access"
-	"rescind/internal/sessiontoken"
-	"rescind/internal/userfile"
+	"rescind/internal/tokens/sessiontoken"
 	"rescind/token"
 )
 

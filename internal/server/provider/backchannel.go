@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/internal/server/oauth"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/internal/server/access"
 	"rescind/internal/server/oauth"
 	"rescind/internal/server/ssf"

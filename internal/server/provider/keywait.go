@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"time"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 	"rescind/token"
 )
 

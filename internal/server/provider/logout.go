@@ -8,8 +8,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/token"
 )
 

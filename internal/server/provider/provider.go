@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/internal/server/ssf"
 	"rescind/token"
 )

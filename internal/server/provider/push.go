@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/internal/server/ssf"
 	"rescind/internal/server/wire"
 	"rescind/token"

@@ -10,8 +10,8 @@ import (
 
 	"rescind"
 	"rescind/internal/logout"
-	"rescind/internal/nodeapi"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/token"
 )
 

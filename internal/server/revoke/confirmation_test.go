@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/internal/server/revoke"
 	"rescind/internal/testing/apitest"
 )

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/userfile"
 	"rescind/internal/logout"
 	"rescind/internal/server/access"
 	"rescind/internal/server/wire"
-	"rescind/internal/userfile"
 	"rescind/token"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/testing/apitest"
 )
 

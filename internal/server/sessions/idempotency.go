@@ -9,7 +9,7 @@ import (
 	"net/http"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/token"
 )
 

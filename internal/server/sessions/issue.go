@@ -10,10 +10,10 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/secret"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
-	"rescind/internal/rules"
-	"rescind/internal/secret"
 	"rescind/internal/server/access"
 	"rescind/internal/server/oauth"
 	"rescind/internal/server/wire"

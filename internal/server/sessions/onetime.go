@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/wire"
 	"rescind/token"
 	"rescind/token/issuer"

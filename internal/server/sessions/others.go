@@ -8,13 +8,13 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/userfile"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/internal/server/forwardauth"
 	"rescind/internal/server/oauth"
 	"rescind/internal/server/revoke"
 	"rescind/internal/server/wire"
-	"rescind/internal/userfile"
 	"rescind/token"
 	"rescind/token/issuer"
 )

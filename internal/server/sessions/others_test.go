@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/sessions"
 	"rescind/internal/testing/apitest"

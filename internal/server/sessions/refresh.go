@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/access"
 	"rescind/internal/server/oauth"
 	"rescind/internal/server/wire"

@@ -16,7 +16,7 @@ import (
 	"net/url"
 	"slices"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/oauth"
 	"rescind/token"
 	"rescind/token/issuer"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/access"
 	"rescind/internal/server/wire"
 	"rescind/token"

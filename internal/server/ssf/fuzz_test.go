@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/secret"
+	"rescind/internal/base/secret"
 )
 
 // answering is a transmitter that answers every poll alike.

@@ -10,7 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/access"
 	"rescind/internal/server/wire"
 )

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/retry"
-	"rescind/internal/rules"
-	"rescind/internal/secret"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/retry"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/secret"
+	"rescind/internal/base/telemetry"
 )
 
 const (

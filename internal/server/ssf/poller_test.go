@@ -16,7 +16,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 )
 
 // The events of RFC 8936, figure 6, and what their recipient answers in figure 5.

@@ -12,12 +12,12 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/base/telemetry"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/telemetry"
 
 	"github.com/go-json-experiment/json"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
-	"rescind/internal/retry"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/retry"
+	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/token"
 )
 

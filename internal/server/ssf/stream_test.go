@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // register is a Node that holds one record, for an hour.

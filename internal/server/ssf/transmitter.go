@@ -17,9 +17,9 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/rules"
-	"rescind/internal/secret"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/secret"
+	"rescind/internal/base/telemetry"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/statuslist"
 	"rescind/internal/testing/apitest"

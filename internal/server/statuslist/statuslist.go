@@ -27,8 +27,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/problem"
-	"rescind/internal/rules"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/rules"
 	"rescind/internal/server/wire"
 	packed "rescind/internal/tokens/statuslist"
 	"rescind/token"

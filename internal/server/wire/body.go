@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"os"
 
-	"rescind/internal/problem"
-	"rescind/internal/rules"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/rules"
 )
 
 // MaxBody is the maximum size of a request body in bytes. It holds two tokens of 32 KiB, and 16 KiB of other fields.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // charset is an encoding that a request may name in Content-Type. All of them agree on ASCII.

@@ -8,7 +8,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // Decode parses one JSON object into dst, which points to a struct. It refuses unknown and duplicate members,

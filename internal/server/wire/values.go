@@ -7,7 +7,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 )
 
 // Text is a JSON string that records whether it was present. An omitted identifier takes a default, whereas an

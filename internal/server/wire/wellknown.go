@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // WriteWellKnown responds with a public metadata document. The fourth argument is the URL that the document describes.

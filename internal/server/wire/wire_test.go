@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/wire"
 )
 

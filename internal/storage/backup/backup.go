@@ -36,7 +36,7 @@ import (
 	"slices"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Errors that callers can tell apart with errors.Is.

@@ -8,7 +8,7 @@ import (
 	"testing/iotest"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // key is a Sealer whose seal says which key it was and what it covers.

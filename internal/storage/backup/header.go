@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // List identifies the list that a backup holds. Values can be compared with ==.

@@ -5,7 +5,7 @@ import (
 	"bytes"
 	"testing"
 
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 func TestFilesOfOneListNameIt(t *testing.T) {

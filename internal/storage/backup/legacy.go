@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // legacyStep is added to the version of a file that may hold legacy records (see package recordfmt),

@@ -11,8 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"rescind/internal/base/telemetry"
 	"rescind/internal/storage/durable"
-	"rescind/internal/telemetry"
 )
 
 // failStopFS is a file system that stops at the first failed write. No later write reaches the disk, and no sync is

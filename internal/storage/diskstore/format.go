@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // format is the version of the stored form. The keys are:

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"rescind"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 )
 
 // meta is the identity as stored under keyMeta.

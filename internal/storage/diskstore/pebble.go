@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // Errors that callers can tell apart with errors.Is.

@@ -16,7 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/testing/fixtures"
 )
 

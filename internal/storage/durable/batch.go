@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // MaxBatch bounds the records and the watermarks of one Batch, because Pebble

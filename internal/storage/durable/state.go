@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/identity"
-	"rescind/internal/progress"
+	"rescind/internal/protocol/identity"
+	"rescind/internal/protocol/progress"
 )
 
 // Position identifies a point in the records that one origin has accepted: the first Seq records of Epoch.

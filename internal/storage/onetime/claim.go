@@ -15,9 +15,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
+	"rescind/internal/base/retry"
 	"rescind/internal/network/natsconn"
-	"rescind/internal/recordfmt"
-	"rescind/internal/retry"
+	"rescind/internal/protocol/recordfmt"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // Identity distinguishes the first bucket from other buckets with the same name, which exist if two servers are not in

@@ -10,7 +10,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/goleak"
 
 	"rescind"
-	"rescind/internal/recordfmt"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )

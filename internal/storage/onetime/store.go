@@ -37,8 +37,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
+	"rescind/internal/base/rules"
 	"rescind/internal/network/natsconn"
-	"rescind/internal/rules"
 )
 
 // Config says where claims are kept. All nodes of a cluster must use the same servers and the same number of buckets.

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rescind"
-	"rescind/internal/recordfmt"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/durable"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/internal/recordfmt"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // A rescind.Counter is written again at every refresh of a session. In an expiry bucket, all those values would stay

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/durable"
 )
 

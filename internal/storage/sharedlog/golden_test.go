@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/durable"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // The stream outlives the cluster's keys. Messages written before a key was retired must stay readable, but messages

@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/identity"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/network/natsconn"
-	"rescind/internal/rules"
+	"rescind/internal/protocol/identity"
 	"rescind/internal/storage/durable"
-	"rescind/internal/telemetry"
 )
 
 // Errors that callers can tell apart with errors.Is.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // A failover leaves the application's pool full of connections to the former primary. Some are broken, some lead to a

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // Pool is the database behind an application's connection pool. Its methods are safe for concurrent use.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // A restore drops the tables before it creates them, and fails if we have created one in between. pg_restore first

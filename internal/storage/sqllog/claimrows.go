@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 	"rescind/internal/storage/sqldb"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"rescind"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // format is the number of the tables' layout and of the rows' content. It is stored in rescind_clusters, where a

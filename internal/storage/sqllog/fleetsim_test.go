@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 )
 
 var simReplicas = flag.Int("fleet.replicas", 60, "the number of replicas in TestSimFleetWithChurn")

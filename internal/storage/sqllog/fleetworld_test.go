@@ -9,8 +9,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/fleet"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/storage/durable"
 )
 

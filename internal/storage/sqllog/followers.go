@@ -1,8 +1,8 @@
 package sqllog
 
 import (
-	"rescind/internal/lease"
-	stream "rescind/internal/progress"
+	"rescind/internal/protocol/lease"
+	stream "rescind/internal/protocol/progress"
 )
 
 // followers reports the replica's rows and reads to the feed, which passes the replica's lease on to followers.

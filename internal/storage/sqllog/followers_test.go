@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/lease"
+	"rescind/internal/protocol/lease"
 	"rescind/internal/testing/sqlmodel"
 )
 

@@ -5,8 +5,8 @@ import (
 	"math"
 	"time"
 
-	"rescind/internal/freshness"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/freshness"
 )
 
 // A check waits for a fresh read, unless the database is late; see package freshness.

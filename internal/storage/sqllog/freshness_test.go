@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/freshness"
+	"rescind/internal/protocol/freshness"
 	"rescind/internal/storage/sqldb"
 )
 

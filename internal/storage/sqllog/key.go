@@ -11,10 +11,10 @@ import (
 	"log/slog"
 	"time"
 
-	"rescind/internal/keys"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
+	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/sqldb"
-	"rescind/internal/telemetry"
 )
 
 // KeyTable holds the key of each list whose operator has given none. The key has the form of RESCIND_CLUSTER_KEY.

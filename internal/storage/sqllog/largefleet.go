@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/storage/sqldb"
 )
 

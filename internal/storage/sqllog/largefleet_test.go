@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/fleet"
+	"rescind/internal/protocol/fleet"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/sqlmodel"
 )

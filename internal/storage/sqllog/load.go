@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/retry"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/retry"
+	"rescind/internal/base/telemetry"
 )
 
 // visitorRetries is how often a visitor tries again after the database has failed.

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/identity"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
+	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/identity"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqldb"
-	"rescind/internal/telemetry"
 )
 
 // Config describes a replica and its database. All fields but Setup, HasNoTransport and EmptyWait are required.

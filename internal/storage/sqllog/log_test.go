@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/sqlmodel"
 	"rescind/internal/testing/storetest"

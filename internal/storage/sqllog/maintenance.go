@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
+	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/durable"
-	"rescind/internal/telemetry"
 )
 
 // maintenance is the state of the background work on the tables. One goroutine owns it.

@@ -15,7 +15,7 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqldb"
 	"rescind/internal/testing/sqlmodel"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // An orphan is a record that a peer has delivered, and that does not appear in the log. Its author may have stopped

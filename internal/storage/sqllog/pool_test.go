@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport"
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/sqlmodel"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqldb"
-	"rescind/internal/telemetry"
 )
 
 // readEvery is the interval between two reads of the log's tail.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 // A recovery brings the records that only the list holds back into the log. It has three steps:

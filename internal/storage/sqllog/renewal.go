@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/issuerrow"
-	"rescind/internal/keys"
-	"rescind/internal/retry"
+	"rescind/internal/base/retry"
+	"rescind/internal/protocol/keys"
+	"rescind/internal/storage/issuerrow"
 	"rescind/internal/storage/sqldb"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/issuerrow"
+	"rescind/internal/storage/issuerrow"
 )
 
 func loginSettings(claims string) OwnSettings {

@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 )
 
 // WantCheck asserts the status that /v1/check returns for the token.

@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Consume remembers uses as revocations, as a node does, and fails as the test has arranged.

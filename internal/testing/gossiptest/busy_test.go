@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // load describes how busy a cluster is. Rate times latency is the number of records in transit, each of which looks

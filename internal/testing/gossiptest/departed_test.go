@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 )
 
 // passers simulates short-lived members, such as pods, by their messages only. Each joins, revokes once and leaves.

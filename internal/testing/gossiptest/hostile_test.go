@@ -11,8 +11,8 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/internal/identity"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/identity"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/testing/fixtures"
 )
 

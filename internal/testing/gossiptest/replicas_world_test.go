@@ -9,9 +9,9 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/protocol/survey"
-	"rescind/internal/recordfmt"
 )
 
 // fleet simulates replicas without disks: real cores with gossip.Memory, on a model of DNS, memberlist and NATS.

@@ -6,8 +6,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/identity"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/identity"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // A lie is one kind of false message. Its function builds the messages about the member n.

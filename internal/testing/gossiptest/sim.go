@@ -13,8 +13,8 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/internal/identity"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/identity"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Options configures the cluster and the faults of a simulation. Each float64 field is a probability, and a tick is

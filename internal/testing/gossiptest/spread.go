@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Spread configures a simulation that measures how long revocations take to reach all nodes. It runs real cores

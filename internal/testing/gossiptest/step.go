@@ -12,8 +12,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/identity"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/identity"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/diskstore"
 )
 

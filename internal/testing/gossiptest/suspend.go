@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/recordfmt"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // With Options.Suspend, one of every decideEvery records suspends or reinstates a subject. There are few subjects,

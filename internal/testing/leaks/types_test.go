@@ -48,7 +48,7 @@ func typesThatHoldData(t *testing.T) (names []string) {
 	listing := fixtures.ReadText(t, root+"/docs/reference/api.txt")
 	for _, section := range strings.Split(listing, "\n=== ")[1:] {
 		importPath, declarations, _ := strings.Cut(section, "\n")
-		if importPath == "rescind/internal/secret" { // Its listed types are empty.
+		if importPath == "rescind/internal/base/secret" { // Its listed types are empty.
 			continue
 		}
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/sessionstore"
+	"rescind/internal/storage/sessionstore"
 )
 
 func TestDevicesPageHasTheCodesDDL(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
-	"rescind/internal/preset"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/tokens/preset"
 )
 
 const frameworksKinds = `

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/preset"
+	"rescind/internal/tokens/preset"
 )
 
 const frameworksIntroduction = `# Keep the tokens that your framework mints

@@ -18,7 +18,7 @@ var layers = map[string][]string{
 	"internal":                   {},
 	"internal/engine":            {"filter", "gossip", "follow"},
 	"internal/logout":            {"token"},
-	"internal/issuertext":        {"token"},
+	"internal/logout/issuertext": {"token"},
 	"internal/replica":           {"filter"},
 	"internal/wiring":            {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"follow":                     {"filter"},

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/identity"
+	"rescind/internal/protocol/identity"
 	"rescind/internal/storage/durable"
 )
 

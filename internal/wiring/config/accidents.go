@@ -13,8 +13,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"rescind/internal/base/userfile"
 	"rescind/internal/network/natsconn"
-	"rescind/internal/userfile"
 	"rescind/internal/wiring/settingtext"
 )
 

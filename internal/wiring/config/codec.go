@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/internal/wiring/settingtext"
 )
 

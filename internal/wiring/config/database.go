@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"rescind/internal/base/userfile"
 	"rescind/internal/storage/sqllog"
-	"rescind/internal/userfile"
 	"rescind/internal/wiring/dburl"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/internal/base/rules"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/rules"
 	"rescind/internal/wiring/settingtext"
 )
 

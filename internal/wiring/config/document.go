@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/internal/wiring/settingtext"
 )
 

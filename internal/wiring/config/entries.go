@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	userduration "rescind/internal/duration"
+	userduration "rescind/internal/base/duration"
 	"rescind/internal/wiring/settingtext"
 )
 

@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/internal/wiring/settingtext"
 )
 

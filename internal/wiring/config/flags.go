@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/internal/wiring/settingtext"
 )
 

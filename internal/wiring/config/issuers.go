@@ -9,10 +9,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"rescind/internal/base/rules"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/preset"
-	"rescind/internal/rules"
 	"rescind/internal/server/forwardauth"
+	"rescind/internal/tokens/preset"
 	"rescind/internal/wiring/settingtext"
 	"rescind/token"
 )

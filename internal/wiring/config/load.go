@@ -6,7 +6,7 @@ import (
 	"flag"
 	"slices"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/internal/wiring/settingtext"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"rescind/internal/keys"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/wiring/settingtext"
 )
 

@@ -3,7 +3,7 @@ package config
 import (
 	"errors"
 
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 )
 
 // Admin holds the settings of the section admin.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/crosssite"
+	"rescind/internal/base/rules"
+	"rescind/internal/network/crosssite"
 	"rescind/internal/replica"
-	"rescind/internal/rules"
 	"rescind/internal/wiring/settingtext"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/internal/wiring/settingtext"
 )
 

@@ -3,7 +3,7 @@ package config
 import (
 	"time"
 
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 )
 
 // Events holds the settings of the section events.

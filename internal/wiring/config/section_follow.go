@@ -3,9 +3,9 @@ package config
 import (
 	"time"
 
+	"rescind/internal/base/rules"
+	"rescind/internal/base/userfile"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/rules"
-	"rescind/internal/userfile"
 	"rescind/internal/wiring/settingtext"
 )
 

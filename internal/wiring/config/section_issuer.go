@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/internal/wiring/settingtext"
 	"rescind/token/issuer"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 )
 
 // OAuth holds the settings of the section oauth.

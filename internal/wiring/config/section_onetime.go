@@ -1,6 +1,6 @@
 package config
 
-import "rescind/internal/rules"
+import "rescind/internal/base/rules"
 
 // OneTime holds the settings of the section one-time.
 type OneTime struct {

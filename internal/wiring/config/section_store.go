@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/internal/wiring/dburl"
 	"rescind/internal/wiring/settingtext"
 )

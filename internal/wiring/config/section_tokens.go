@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/rules"
+	"rescind/internal/base/rules"
 	"rescind/token"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // releasedDataDir is where releases up to 0.13 kept their data if data.dir was not set.

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // stateDirectory returns the directory that systemd has created for StateDirectory=rescind, or "". A directory with

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // AddressMistake names a common mistake in a TCP address, which should be host:port or :port. It returns "" if it finds

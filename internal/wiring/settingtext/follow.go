@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"rescind/follow/stream"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // These settings describe a follower. Package config has their help texts.

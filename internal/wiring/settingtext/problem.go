@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // Problem is one thing that is wrong with the settings.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"fmt"
 
-	"rescind/internal/keys"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
+	"rescind/internal/protocol/keys"
 )
 
 // KeyVariable holds the cluster key itself, for platforms without secret files. It is not a setting, so it is never

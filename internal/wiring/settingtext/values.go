@@ -12,9 +12,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"rescind/internal/duration"
-	"rescind/internal/rules"
-	"rescind/internal/userfile"
+	"rescind/internal/base/duration"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/userfile"
 )
 
 // Parser reads one kind of value. Its error completes the sentence "use ...".

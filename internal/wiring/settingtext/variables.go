@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // Prefix starts the name of every variable that holds a setting.

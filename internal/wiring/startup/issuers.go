@@ -6,8 +6,8 @@ import (
 
 	"rescind/cluster"
 	"rescind/internal/engine"
-	"rescind/internal/issuerrow"
-	"rescind/internal/issuertext"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/storage/issuerrow"
 	"rescind/token"
 )
 

@@ -1,6 +1,6 @@
 package names
 
-import "rescind/internal/rules"
+import "rescind/internal/base/rules"
 
 // These are the defaults of a token.Verifier, and an issuer's tokens stay within them.
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"rescind"
-	"rescind/internal/sessiontoken"
+	"rescind/internal/tokens/sessiontoken"
 )
 
 // The token types of the JOSE header's typ, as NormalType spells them.

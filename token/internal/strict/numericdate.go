@@ -6,7 +6,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 )
 
 // ReadNumericDate reads a NumericDate (RFC 7519 section 2): a JSON number of seconds since 1970, in the form that

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 )
 
 func readDate(text string) (rescind.Millis, error) {

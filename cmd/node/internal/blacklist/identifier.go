@@ -9,7 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 var errEncoding = errors.New("the row is not UTF-8; save the file as UTF-8")

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 const (

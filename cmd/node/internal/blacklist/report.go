@@ -13,8 +13,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"rescind/internal/problem"
-	"rescind/internal/telemetry"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/telemetry"
 )
 
 const (

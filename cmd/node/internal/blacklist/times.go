@@ -9,7 +9,7 @@ import (
 	"time"
 	_ "time/tzdata" // The container image has no time zones of its own.
 
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 )
 
 // timeKind is the member of a revocation that a time is for.

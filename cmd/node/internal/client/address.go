@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"rescind/internal/base/userfile"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/userfile"
 )
 
 // baseURL returns the URL for --addr. Without a scheme, it uses plain HTTP. A command that sends tokens then reaches

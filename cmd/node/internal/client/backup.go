@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rescind/internal/base/userfile"
 	"rescind/internal/storage/backup"
-	"rescind/internal/userfile"
 )
 
 // BackupCommand returns 'rescind backup'.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rescind/internal/problem"
-	"rescind/internal/userfile"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/userfile"
 )
 
 // CheckCommand returns 'rescind check'. The token never comes from an argument, which other users of the machine could

@@ -19,8 +19,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"rescind/internal/problem"
-	"rescind/internal/userfile"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/userfile"
 )
 
 // apiClient calls the HTTP API of a running node.

@@ -15,8 +15,8 @@ import (
 
 	"rescind/cmd/node/internal/database"
 	"rescind/cmd/node/internal/visit"
+	"rescind/internal/base/userfile"
 	"rescind/internal/storage/sqllog"
-	"rescind/internal/userfile"
 	"rescind/internal/wiring/config"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 )
 
 // Duration declares a flag as [pflag.FlagSet.Duration] does, but the flag takes days too.

@@ -16,8 +16,8 @@ import (
 
 	"rescind"
 	"rescind/cmd/node/internal/blacklist"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/server/admin"
-	"rescind/internal/telemetry"
 	"rescind/token"
 )
 

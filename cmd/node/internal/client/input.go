@@ -3,7 +3,7 @@ package client
 import (
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // MaxInput bounds a token or a secret in a file or on standard input, in bytes. The largest token fits even in

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"rescind"
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/revoke"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rescind/internal/base/telemetry"
 	"rescind/internal/server/admin"
 	"rescind/internal/storage/backup"
-	"rescind/internal/telemetry"
 )
 
 // RestoreCommand returns 'rescind restore'.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"rescind"
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 )
 
 // revocationFlags are the names and help texts of the flags that map to members of the JSON request. A flag has dashes

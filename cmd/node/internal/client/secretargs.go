@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // secretArguments returns each argument that may be a secret, in all the forms in which an error may repeat it.

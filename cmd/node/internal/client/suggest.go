@@ -20,7 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rescind"
-	"rescind/internal/preset"
+	"rescind/internal/tokens/preset"
 	"rescind/token"
 	"rescind/token/jwks"
 )

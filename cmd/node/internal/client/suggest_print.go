@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/preset"
+	"rescind/internal/tokens/preset"
 	"rescind/token"
 )
 

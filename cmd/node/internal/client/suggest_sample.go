@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/preset"
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
+	"rescind/internal/tokens/preset"
 )
 
 // sample is a token that has been decoded, but not verified.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/preset"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/tokens/preset"
 	"rescind/internal/wiring/config"
 	"rescind/token"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rescind/internal/duration"
+	"rescind/internal/base/duration"
 )
 
 const decisionExitCodes = `Exit code: 0 done, 1 refused, 2 usage, 3 unreachable, 5 not confirmed. Code 5 means that

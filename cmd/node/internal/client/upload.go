@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 func TestUploadShowsProgress(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rescind/internal/base/telemetry"
 	"rescind/internal/server/admin"
-	"rescind/internal/telemetry"
 )
 
 // WatchCommand returns 'rescind watch'.

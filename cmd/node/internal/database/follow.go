@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 )
 
 // recheckEvery is how often an open connection makes sure that its URL is still the current one. A server keeps the

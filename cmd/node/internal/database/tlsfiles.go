@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // readFile reads the PEM file that the parameter names.

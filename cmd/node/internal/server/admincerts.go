@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 
+	"rescind/internal/base/userfile"
 	"rescind/internal/server/httpapi"
-	"rescind/internal/userfile"
 	"rescind/internal/wiring/config"
 )
 

@@ -8,7 +8,7 @@ import (
 	"log/slog"
 
 	"rescind/cluster"
-	"rescind/internal/offline"
+	"rescind/internal/protocol/offline"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"

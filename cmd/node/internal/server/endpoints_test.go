@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"rescind/internal/offline"
+	"rescind/internal/protocol/offline"
 	"rescind/internal/server/extauthz"
 	"rescind/internal/server/httpapi"
 	"rescind/token"

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/hooks"
-	"rescind/internal/issuerrow"
-	"rescind/internal/issuertext"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/storage/issuerrow"
+	"rescind/internal/tokens/hooks"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
 	"rescind/token"

@@ -16,9 +16,9 @@ import (
 	"syscall"
 
 	"rescind/cmd/node/internal/tracing"
-	"rescind/internal/hooks"
 	"rescind/internal/replica"
 	"rescind/internal/server/httpapi"
+	"rescind/internal/tokens/hooks"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
 	"rescind/token"

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"rescind/cmd/node/internal/tracing"
-	"rescind/internal/hooks"
+	"rescind/internal/base/retry"
 	"rescind/internal/replica"
-	"rescind/internal/retry"
 	"rescind/internal/server/httpapi"
+	"rescind/internal/tokens/hooks"
 	"rescind/internal/wiring/startup"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"

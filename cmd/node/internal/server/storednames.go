@@ -12,11 +12,11 @@ import (
 	"os"
 	"time"
 
+	"rescind/internal/base/retry"
 	"rescind/internal/engine"
 	"rescind/internal/engine/drivers"
-	"rescind/internal/hooks"
-	"rescind/internal/retry"
 	"rescind/internal/storage/sqllog"
+	"rescind/internal/tokens/hooks"
 	"rescind/internal/wiring/config"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"

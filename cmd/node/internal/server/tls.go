@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 )
 
 // certificate is a server certificate that a reload can replace while handshakes are in progress.

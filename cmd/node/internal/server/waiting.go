@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/problem"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"
 )
 

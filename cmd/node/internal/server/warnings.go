@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"slices"
 
-	"rescind/internal/userfile"
+	"rescind/internal/base/userfile"
 	"rescind/internal/wiring/config"
 	"rescind/token"
 )

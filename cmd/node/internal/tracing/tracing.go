@@ -17,7 +17,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"rescind/internal/telemetry"
+	"rescind/internal/base/telemetry"
 
 	"github.com/go-logr/logr"
 	"go.opentelemetry.io/otel"

@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"rescind"
-	"rescind/internal/hooks"
-	"rescind/internal/issuertext"
-	"rescind/internal/offline"
+	"rescind/internal/logout/issuertext"
+	"rescind/internal/protocol/offline"
 	"rescind/internal/storage/sqldb"
 	"rescind/internal/storage/sqllog"
+	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 

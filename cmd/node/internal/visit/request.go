@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/engine"
 	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/internal/server/access"
 	"rescind/internal/server/admin"
 	"rescind/internal/server/revoke"

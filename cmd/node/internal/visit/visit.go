@@ -19,11 +19,11 @@ import (
 	"time"
 
 	"rescind/internal/engine"
-	"rescind/internal/hooks"
-	"rescind/internal/issuerrow"
-	"rescind/internal/issuertext"
+	"rescind/internal/logout/issuertext"
 	"rescind/internal/server/admin"
+	"rescind/internal/storage/issuerrow"
 	"rescind/internal/storage/sqllog"
+	"rescind/internal/tokens/hooks"
 )
 
 // Config names a list, and the issuer that the request is about.

@@ -31,7 +31,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/auto"
 	"rescind/guard/sqlguard"
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/server/diagnosis"
 	"rescind/token"
 )

@@ -1,0 +1,181 @@
+package issuertext
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/internal/storage/issuerrow"
+	"rescind/internal/tokens/hooks"
+	"rescind/token"
+)
+
+// reportChangeFor is how long Differences reports that a parent has changed an inherited setting. A follower moves to
+// another parent about this often, so the report stays on while the parents disagree with each other.
+const reportChangeFor = 15 * time.Minute
+
+// Entry is an issuer that a node trusts.
+type Entry struct {
+	token.TrustedIssuer
+
+	// IsOwn says, by a setting's key, whether a follower has its own value. A setting that is not listed has its own
+	// value unless it is zero.
+	IsOwn map[string]bool
+
+	// Standing decides what a member with a database may record.
+	Standing issuerrow.Standing
+}
+
+// Comparison makes a follower judge tokens as its present parent does. It gives the follower's verifier the settings
+// that it inherits, and logs the differences that remain. It is safe for concurrent use.
+type Comparison struct {
+	log      *slog.Logger
+	conflict atomic.Pointer[error] // Strict checks read it without a lock. Only applyLocked writes it.
+
+	mu       sync.Mutex      // mu guards the fields below, and orders the changes of the verifier.
+	verifier *token.Verifier // The pointer is nil until SetOwn gets a verifier.
+	sides    sides
+
+	differences []string
+
+	changes   []string // These sentences describe the latest change of inherited settings.
+	changedAt time.Time
+}
+
+// sides holds the issuers of a follower and of its parent. Either list is empty while it is unknown. The lists are
+// replaced, and never modified.
+type sides struct {
+	own    []Entry
+	parent []token.TrustedIssuer
+
+	shareKey func(a, b string) bool // This is hooks.Verifier.ShareKey of the follower's verifier.
+}
+
+// NewComparison returns a Comparison that knows neither side yet.
+func NewComparison(log *slog.Logger) *Comparison { return &Comparison{log: log} }
+
+// SetOwn takes the follower's verifier, and the issuers that it trusts. The verifier may be nil while the follower
+// starts. From then on, a logout through the verifier fails if the parent would not look it up.
+func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
+	var own []Entry
+	for _, entry := range entries {
+		if resolved, err := entry.WithPreset(); err == nil && !entry.EventsOnly {
+			entry.TrustedIssuer = resolved
+			own = append(own, entry)
+		}
+	}
+
+	if verifier != nil {
+		hooks.Of(verifier).CheckParentLooksUp.Store(new(c.checkParentLooksUp))
+		hooks.Of(verifier).Recorded.Store(&hooks.Recorded{NamesOf: c.namesOf})
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.verifier = verifier
+	c.sides.own = own
+	if verifier != nil {
+		c.sides.shareKey = hooks.Of(verifier).ShareKey
+	}
+	c.applyLocked()
+}
+
+// SetParent takes the parent's [Texts]. When it returns, the verifier judges tokens by them.
+func (c *Comparison) SetParent(texts map[string]string) {
+	texts = withoutTentative(texts)
+	var parent []token.TrustedIssuer
+	for _, name := range slices.Sorted(maps.Keys(texts)) {
+		if issuer, err := Issuer(name, texts[name]); err == nil && !issuer.EventsOnly {
+			parent = append(parent, issuer)
+		}
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before := c.sides
+	c.sides.parent = parent
+	c.applyLocked()
+
+	if changes := c.sides.changesSince(before); len(changes) > 0 {
+		c.changes = changes
+		c.changedAt = time.Now()
+		c.log.Warn("the parent judges tokens differently than before, and so does this follower; give all replicas of "+
+			"the login service the same settings", "cause", strings.Join(changes, "; "))
+	}
+}
+
+// namesOf implements hooks.Recorded.NamesOf with the parent's issuers. A parent states no secrets, so none is known to
+// differ.
+func (c *Comparison) namesOf(issuer string) hooks.Names {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var table Table
+	for _, theirs := range c.sides.parent {
+		table = append(table, recorded{TrustedIssuer: theirs, secret: incomparable})
+	}
+	return table.NamesOf(issuer)
+}
+
+// withoutTentative returns the texts that are not tentative. If there is none, it returns all texts.
+func withoutTentative(texts map[string]string) map[string]string {
+	proven := maps.Clone(texts)
+	maps.DeleteFunc(proven, func(_, text string) bool { return issuerrow.Row{Claims: text}.IsTentative() })
+	if len(proven) == 0 {
+		return texts
+	}
+	return proven
+}
+
+func (c *Comparison) applyLocked() {
+	if c.verifier != nil && len(c.sides.parent) > 0 {
+		hooks.Of(c.verifier).Inherit(c.sides.complete)
+	}
+
+	if conflict := c.sides.conflict(); fmt.Sprint(conflict) != fmt.Sprint(c.Conflict()) {
+		c.conflict.Store(&conflict)
+		if conflict != nil {
+			c.log.Warn("logged-out tokens would pass at this follower", "cause", conflict)
+		}
+	}
+
+	differences := c.sides.differences()
+	for _, difference := range differences {
+		if !slices.Contains(c.differences, difference) {
+			c.log.Warn("this follower and its parent may judge a token differently", "cause", difference)
+		}
+	}
+	c.differences = differences
+}
+
+// Conflict returns an error if the follower does not look tokens up by the names under which its parent files their
+// logouts. The error names both sides' values. It is nil while one side is unknown. Conflict takes no lock, and does
+// not allocate.
+func (c *Comparison) Conflict() error {
+	if conflict := c.conflict.Load(); conflict != nil {
+		return *conflict
+	}
+	return nil
+}
+
+func (c *Comparison) checkParentLooksUp(key rescind.Key) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.sides.checkParentLooksUp(key, hooks.Of(c.verifier).HasSeenOtherName(key))
+}
+
+// Differences describes the other settings by which the two sides may judge a token differently, and any recent change
+// of the inherited settings.
+func (c *Comparison) Differences() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.changedAt) > reportChangeFor {
+		return slices.Clone(c.differences)
+	}
+	return slices.Concat(c.differences, c.changes)
+}
