@@ -2,7 +2,7 @@
 // durably, and replicates them to the other members.
 //
 // Read cluster.go first, which opens a member, and then check.go and revoke.go. Those files state the guarantees, and
-// pass each call on to [rescind/internal/engine], which has the member's code. The engine keeps the list in
+// pass each call on to [rescind/cluster], which has the member's code. The engine keeps the list in
 // [rescind/filter], replicates it with [rescind/gossip], and stores it with the packages in internal/storage.
 //
 // [Open] returns a node that has loaded its storage and synchronised with a peer. [Node.Check] then answers from
@@ -48,3 +48,34 @@
 //		Gossip: &cluster.Gossip{Bind: "0.0.0.0:7946", Join: []string{"a:7946", "b:7946", "c:7946"}},
 //	})
 package cluster
+
+// # Design
+//
+// A [Node] consists of the components below. Each component is a type that owns its fields, and the type's comment
+// states its guarantees.
+//
+//	part           file          job
+//	Drivers        start.go      opens the backend and the network
+//	lifecycle      state.go      loading, ready, closed or failed
+//	nodeState      state.go      the latest view of the cluster, for any goroutine to read
+//	backend        backend.go    all that depends on the store; each store's files begin with its name
+//	committer      storage.go    passes each commit to the backend, on a goroutine of its own
+//	network        network.go    encrypted messages over memberlist and NATS
+//	recordSet      recordset.go  adds records to the in-memory set that answers checks
+//	writer         revoke.go     adds a record to the set, and has it stored and replicated
+//	writePlan      plan.go       for whom a write waits, and until when
+//	oneTimeTokens  onetime.go    Consume, with doubleuse.go
+//	listCreator    creation.go   gives a new list its start time
+//	followerFeed   followers.go  serves followers
+//	monitor        monitor.go    measurements and warnings for Status, with memberlog.go
+//	loop           loop.go       the one goroutine that drives the protocol, a gossip.Core
+//
+// A revocation takes this path:
+//
+//	Revoke ──► recordSet ──► loop ──► network ──► other nodes
+//	                         │  ▲
+//	                         ▼  │ durable
+//	                        storage (one goroutine, group commit)
+//
+// The loop never waits for the storage or the network. A revocation from another node therefore takes effect as soon
+// as its message arrives, and this node acknowledges the revocation once it is stored.

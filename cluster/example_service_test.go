@@ -14,6 +14,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 	"rescind/internal/server/metrics"
 	"rescind/token"
@@ -26,7 +27,7 @@ import (
 // then the node's end ends the streams.
 func ExampleNode_Shutdown() {
 	ctx := context.Background()
-	node, sessions, verifier, done := open(cluster.Config{})
+	node, sessions, verifier, done := open(cluster.Config{Drivers: drivers.All})
 	defer done()
 	events := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.NewResponseController(w).Flush()
@@ -49,7 +50,7 @@ func ExampleNode_Shutdown() {
 
 // The metrics of node, verifier and issuer go into the program's own registry.
 func Example_metrics() {
-	node, sessions, verifier, done := open(cluster.Config{})
+	node, sessions, verifier, done := open(cluster.Config{Drivers: drivers.All})
 	defer done()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(metrics.OfNode(node), tokenmetrics.OfVerifier(verifier), tokenmetrics.OfIssuer(sessions.Stats))
@@ -72,7 +73,7 @@ func Example_metrics() {
 // A follower keeps nothing. The version of a receipt lets it wait for a logout made elsewhere.
 func ExampleFollowers() {
 	ctx := context.Background()
-	member, sessions, verifier, done := open(cluster.Config{Followers: &cluster.Followers{Listen: "127.0.0.1:0"}})
+	member, sessions, verifier, done := open(cluster.Config{Drivers: drivers.All, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}})
 	defer done()
 	pod := must(follower.Open(ctx, follower.Config{
 		Parents: []string{member.FollowAddr()}, Policy: follower.Policy{VersionWait: time.Minute},

@@ -11,6 +11,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -25,7 +26,7 @@ func ExampleOpen() {
 	defer os.RemoveAll(dir)
 
 	ctx := context.Background()
-	node, err := cluster.Open(ctx, cluster.Config{DataDir: dir})
+	node, err := cluster.Open(ctx, cluster.Config{Drivers: drivers.All, DataDir: dir})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -50,7 +51,7 @@ func Example() {
 
 	// Join the cluster: returns loaded and synchronised.
 	node, err := cluster.Open(context.Background(), cluster.Config{
-		Name: "api-1", DataDir: dir, Logger: slog.New(slog.DiscardHandler),
+		Drivers: drivers.All, Name: "api-1", DataDir: dir, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		log.Fatal(err)

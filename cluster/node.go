@@ -2,9 +2,23 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
 
-	"rescind/internal/engine"
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+	"rescind/internal/protocol/keys"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/replica"
+	"rescind/internal/storage/sessionstore"
 )
+
+// knownTokens is the unexported name under which a Node embeds what a verifier's cache needs.
+type knownTokens = nodeapi.KnownTokens
 
 // Node is one member of the cluster. [Open] starts one. All its methods are safe for concurrent use.
 //
@@ -12,31 +26,288 @@ import (
 //   - To change the list: Revoke, Consume, Suspend and Reinstate.
 //   - To observe the node: Ready, Failed, Err, Alive, Status, Staleness and Watch.
 //   - To operate it: SetPolicy, SetTransportKeys, SetMembers, Forget, AcceptLoss, Backup, Restore, Shutdown and Close.
-type Node engine.Node
+type Node struct {
+	//lint:ignore U1000 sessionstore.Of reaches this field.
+	sessionRows
+	knownTokens
+	typeName
 
-func (n *Node) engine() *engine.Node { return (*engine.Node)(n) }
+	*keyedParts
 
-// Programs may assert that the node of a guard from package sqlguard is a *Node; see [engine.AsPublic].
-func init() {
-	engine.AsPublic = func(n *engine.Node) engine.GuardNode { return (*Node)(n) }
+	log      *slog.Logger
+	started  time.Duration // When the node started, on the monotonic clock.
+	counters *counters
+
+	life    *lifecycle
+	state   *nodeState
+	set     *filter.Set
+	replica *replica.Replica // The token checks and other logic that members have in common with followers.
+	pauses  replica.Pauses
+	records *recordSet
+	events  hub
+
+	natsServer  embeddedNATS
+	writer      *writer
+	suspensions *suspender
+	oneTime     *oneTimeTokens
+	monitor     *monitor
+	refusals    *refusalWatch
+
+	shutdown sync.Once
+	stop     context.CancelFunc // stop cancels the node's goroutines. Use running.Wait to wait for them.
+	running  sync.WaitGroup
 }
 
-// Ready returns a channel that is closed when the node first becomes ready to answer checks. The channel stays closed
-// if the node becomes unready again, as it does when it detects a peer that still runs release 0.1.
-func (n *Node) Ready() <-chan struct{} { return n.engine().Ready() }
+// keyedParts are the parts of a Node that hold a copy of its Config, with the cluster key and the passwords. Package
+// fmt follows at most one pointer, so each Config must lie two pointers away from the Node; see package secret.
+type keyedParts struct {
+	*startConfig
 
-// Failed returns a channel that is closed when the node can no longer store revocations, for example because its
-// disk has failed or another process runs from a copy of its data directory. [Node.Err] returns the cause. A failed
-// node is not ready and accepts no revocations, so the process should exit.
-func (n *Node) Failed() <-chan struct{} { return n.engine().Failed() }
+	backend  backend
+	network  *network
+	feed     *followerFeed
+	takeover *takeover
+	loop     *loop
+}
 
-// Err returns the error that made the node fail, or nil if the node has not failed.
-func (n *Node) Err() error { return n.engine().Err() }
+// startConfig holds the configuration at start. SetPolicy does not update it; state.currentPolicy has the current
+// settings.
+type startConfig struct{ cfg Config }
+
+// sessionRows is the unexported name under which a Node embeds its table of sessions.
+type sessionRows = sessionstore.Holder
+
+// newNode returns a node with the components that a backend needs in order to open.
+func newNode(cfg Config) *Node {
+	n := &Node{
+		keyedParts: &keyedParts{startConfig: &startConfig{cfg: cfg}},
+		log:        cfg.Logger.With("component", "rescind", "node", cfg.Name), started: steady(),
+		counters: new(counters), writer: new(writer),
+	}
+	n.life = newLifecycle(n.log)
+	n.state = newNodeState(cfg, n.life)
+	n.network = newNetwork(cfg, n.counters, n.log)
+	n.set = filter.New(filter.Options{
+		Key: keys.OfDigests(cfg.Key, cfg.Cluster), Max: cfg.MaxRevocations, MaxBytes: cfg.MaxBytes, Loading: true,
+	})
+	n.set.SetLegacyKey(keys.OfLegacyDigests(cfg.Key, cfg.Cluster))
+	return n
+}
+
+// assemble creates the remaining components around an open backend. It does no I/O.
+func (n *Node) assemble(b backend) {
+	cfg := n.cfg
+	n.backend = b
+	n.state.backend = b
+
+	checks := replica.Config{
+		Set: n.set, Alive: n.life.alive, Ready: n.state.isServing, Staleness: n.state.staleness,
+		Changed: n.events.recordChanged, MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(),
+		Hurry: n.hurryForVersion, InTouch: n.state.isInTouch,
+	}
+	b.configureChecks(&checks)
+	n.replica = replica.New(checks)
+	n.knownTokens = nodeapi.NewKnownTokens(n.replica.CheckerFor)
+
+	uses := newUseLog(recordfmt.NodeOf(b.Identity().Origin), n.set, n.counters, n.log)
+	n.records = &recordSet{set: n.set, replica: n.replica, state: n.state, uses: uses, counters: n.counters, log: n.log}
+	n.network.apply = n.records.mergeAll
+	n.feed = newFollowerFeed(n)
+	*n.writer = writer{
+		name: cfg.Name, state: n.state, life: n.life, backend: b, records: n.records, replica: n.replica, feed: n.feed,
+		proposals: make(chan proposal, maxProposals), wantsAcks: make(chan struct{}, 1), counters: n.counters,
+		deadlines: missedDeadlines{state: n.state, counters: n.counters, log: n.log},
+	}
+	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}
+	n.oneTime = &oneTimeTokens{
+		state: n.state, set: n.set, replica: n.replica, records: n.records, writer: n.writer, counters: n.counters,
+		log: n.log, uses: uses, name: cfg.Name, revokeDoubleUsed: cfg.RevokeDoubleUsed, onDoubleUse: cfg.OnDoubleUse,
+	}
+	n.monitor = newMonitor(n.state, b, n.network, n.oneTime, &n.events, n.log)
+	n.takeover = newTakeover(n)
+	n.refusals = &refusalWatch{state: n.state, replica: n.replica, log: n.log}
+	n.loop = &loop{
+		cfg: cfg, life: n.life, state: n.state, backend: b, network: n.network,
+		records: n.records, writer: n.writer, feed: n.feed, monitor: n.monitor, counters: n.counters,
+		committer: newCommitter(b, n.set, n.life), readers: newReaders(n.set, cfg.Now, n.counters),
+		commands: make(chan command), progress: make(chan struct{}, 1),
+		publisher: &publisher{
+			life: n.life, state: n.state, backend: b, set: n.set, replica: n.replica, acks: &n.writer.acks,
+			feed: n.feed, monitor: n.monitor, log: n.log,
+			tokens: &tokenComparer{
+				own: cfg.tokenSettings(), remember: cfg.RememberLifetime, state: n.state, replica: n.replica,
+				writer: n.writer, log: n.log, due: make(chan struct{}, 1), storing: make(chan struct{}, 1),
+				emptyUntil: cfg.EmptyUntil, inMemory: cfg.Memory != nil,
+			},
+			takeover: n.takeover, refusals: n.refusals,
+		},
+	}
+	n.network.stepNow = n.loop.stepNow
+	n.loop.turn.Lock()
+}
+
+// release closes the node's connections and its storage.
+func (n *Node) release(ctx context.Context) error {
+	err := n.backend.leave(ctx)
+	err = errors.Join(err, n.network.close(ctx))
+	if claims := n.oneTime.buckets; claims != nil {
+		claims.buckets.Close()
+	}
+	n.natsServer.close()
+	return errors.Join(err, n.backend.Close())
+}
+
+// run loads the storage, and then runs the loop and its workers until ctx ends.
+func (n *Node) run(ctx context.Context) {
+	defer n.life.markStopped()
+	stored, err := n.backend.load(ctx, n.set, n.replica.Watches.Fire)
+	if err != nil {
+		if ctx.Err() == nil {
+			n.life.fail(err)
+		}
+		return
+	}
+	id := n.backend.Identity()
+	n.log.Info("loaded",
+		"revocations", n.replica.Revocations(), "origin", gossip.Origin(id.Origin).String(), "epoch", id.Epoch)
+	if err := n.loop.start(stored, n.set, n.log); err != nil {
+		n.life.fail(err)
+		return
+	}
+
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	n.backend.startWorkers(ctx, &workers)
+	workers.Go(func() { every(ctx, replica.SweepEvery, n.records.sweep) })
+	workers.Go(func() { n.loop.publisher.tokens.run(ctx, n.Ready()) })
+	workers.Go(func() { n.pauses.Run(ctx) })
+	lifts := &liftKeeper{state: n.state, set: n.set, writer: n.writer}
+	workers.Go(func() { every(ctx, replica.SweepEvery, func() { lifts.step(ctx) }) })
+	if buckets := n.oneTime.buckets; buckets != nil {
+		workers.Go(func() { buckets.probeContinuously(ctx, n.Ready()) })
+	}
+	n.loop.run(ctx)
+}
+
+// Check returns the verdict on a token whose signature and times the caller has verified. A token that is known to
+// be revoked is Revoked even while the node is not ready or is stale. No token is Valid while most members disagree
+// with this machine's clock, because the token's times were verified against that clock. With Config.Memory, a token
+// that was issued before the list's start time is Predated, or Unknown while the holder of an older list may appear.
+//
+// Check does not read the clock, so a suspension covers the tokens that are dated up to its end. For a token that is
+// dated in the future, also ask [Node.SuspendedUntil], as token.Verifier does.
+//
+// Check does no I/O and never waits. It allocates only to add a cache entry, when the same client and signing key
+// appear in many tokens. Check does not retain the strings in t, so they may point into a buffer that the caller
+// reuses.
+//
+// With Config.SQL there is one exception. If the node has not read the database for 400 ms, as after a freeze, Check
+// and FreshWithin wait for one read, for at most 500 ms. With Config.StrictChecks, a check that finds the lease expired
+// waits for a new one, at most until 1.1 s after the expiry.
+func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
+
+// CheckWithin is like [Node.Check], but also applies the caller's own staleness limit, the parameter max. If this
+// node's staleness may exceed that limit, CheckWithin returns Stale instead of Valid. A node's staleness is usually
+// below 500 ms; but see [Node.ExpectMaxStaleness].
+func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
+	n.backend.keepFresh(max, keepFreshFor)
+	v, fresh := n.replica.CheckWithin(&t, max)
+	if !fresh {
+		n.counters.TooStale.Add(1)
+	}
+	return v
+}
+
+// FreshWithin reports whether this node's staleness is known to be within the limit given by the parameter max. Call
+// FreshWithin before Check. In the other order, the node could catch up between the two calls, and an outdated verdict
+// would appear fresh. FreshWithin does no I/O and never waits.
+func (n *Node) FreshWithin(max time.Duration) bool {
+	n.backend.keepFresh(max, keepFreshFor)
+	if n.replica.FreshWithin(max) {
+		return true
+	}
+	n.counters.TooStale.Add(1)
+	return false
+}
+
+const (
+	// keepFreshFor is how long one check with a tight staleness limit keeps heartbeats fast.
+	keepFreshFor = time.Hour
+
+	// hurryFor is how long a wait for the version of an unknown origin keeps heartbeats fast.
+	hurryFor = 2 * time.Minute
+
+	// forever outlasts every process, and does not overflow when it is added to the monotonic clock.
+	forever = 100 * 365 * 24 * time.Hour
+)
+
+// ExpectMaxStaleness announces that checks will use the staleness limit max. It matters only with Config.Memory.
+//
+// A cluster of more than five such replicas slows its heartbeats while no replica needs a tight bound. The replicas'
+// staleness can then reach 10 s. If max is lower, all replicas send frequent heartbeats for as long as this node runs.
+// A call of CheckWithin or FreshWithin with a limit below 10 s has the same effect for an hour, but such calls may
+// report a stale node for the first half second. Call ExpectMaxStaleness at the start to avoid that, as the option
+// token.MaxStaleness does.
+func (n *Node) ExpectMaxStaleness(max time.Duration) { n.backend.keepFresh(max, forever) }
+
+// hurryForVersion keeps heartbeats fast enough for the staleness bound to advance during a call of WaitFor.
+func (n *Node) hurryForVersion() { n.backend.keepFresh(n.replica.Policy().VersionWait, hurryFor) }
+
+// Staleness returns an upper bound on how far this node is behind the members in its member list.
+func (n *Node) Staleness() Staleness {
+	bound, known := n.state.staleness()
+	return Staleness{Known: known, Bound: bound}
+}
+
+// Explain looks up each claim of a verified token and returns the results in the order of rescind.Scopes. Like
+// Check, it reads only memory, but it is meant for diagnosis rather than for the request path.
+func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.replica.Explain(t) }
+
+// Digest returns the keyed digest that identifies k in receipts, events and the audit log. It is the same on every
+// node of the cluster.
+func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.replica.Digest(k) }
+
+// GossipAddr returns the address that other nodes can use to join this node, or "" if gossip is off.
+func (n *Node) GossipAddr() string {
+	if n.network.memberlist == nil {
+		return ""
+	}
+	return n.network.memberlist.Addr()
+}
+
+// NATSURL returns the URL of the embedded NATS server, or "" if there is none.
+func (n *Node) NATSURL() string { return n.natsServer.url }
+
+// MaxLifetime returns Config.MaxLifetime. A token that lives longer could outlive its revocation, so the
+// constructors in package token check their settings against this value.
+func (n *Node) MaxLifetime() time.Duration { return n.cfg.MaxLifetime }
 
 // Alive returns a context that ends when the node is closed or fails. From then on the node learns of no more
 // revocations: Check returns rescind.Unknown unless the token is known to be revoked, and every Watch ends.
 // context.Cause returns rescind.ErrClosed or the error from [Node.Err].
-func (n *Node) Alive() context.Context { return n.engine().Alive() }
+func (n *Node) Alive() context.Context { return n.life.alive }
+
+// Ready returns a channel that is closed when the node first becomes ready to answer checks. The channel stays closed
+// if the node becomes unready again, as it does when it detects a peer that still runs release 0.1.
+func (n *Node) Ready() <-chan struct{} { return n.life.firstReady }
+
+// Failed returns a channel that is closed when the node can no longer store revocations, for example because its
+// disk has failed or another process runs from a copy of its data directory. [Node.Err] returns the cause. A failed
+// node is not ready and accepts no revocations, so the process should exit.
+func (n *Node) Failed() <-chan struct{} { return n.life.failed }
+
+// Err returns the error that made the node fail, or nil if the node has not failed.
+func (n *Node) Err() error { return n.life.err() }
+
+// handOver limits how long a closing node waits for its peers to acknowledge its remaining revocations.
+const handOver = 2 * time.Second
+
+// Close calls [Node.Shutdown] with a timeout that leaves three seconds for releasing the node's resources.
+func (n *Node) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), handOver+successorWithin+3*time.Second)
+	defer cancel()
+	return n.Shutdown(ctx)
+}
 
 // Shutdown stops the node. It refuses new revocations, waits up to two seconds for the peers to acknowledge the
 // revocations that it has already accepted, notifies the peers that this node is leaving, and releases all resources.
@@ -46,7 +317,43 @@ func (n *Node) Alive() context.Context { return n.engine().Alive() }
 // The node is closed even if Shutdown returns an error. No acknowledged revocation is lost, except that a node with
 // Config.Memory loses those that no other replica holds. On a closed node, Check returns rescind.Unknown unless the
 // token is known to be revoked.
-func (n *Node) Shutdown(ctx context.Context) error { return n.engine().Shutdown(ctx) }
+func (n *Node) Shutdown(ctx context.Context) (err error) {
+	n.shutdown.Do(func() {
+		n.loop.publisher.tokens.store(ctx)
+		n.life.beginClosing()
+		err = n.feed.close()
+		n.awaitHandOver(ctx)
+		n.life.terminate(rescind.ErrClosed)
+		n.stop()
+		n.running.Wait()
+		err = errors.Join(err, n.release(ctx))
+	})
+	return err
+}
 
-// Close calls [Node.Shutdown] with a timeout that leaves three seconds for releasing the node's resources.
-func (n *Node) Close() error { return n.engine().Close() }
+// awaitHandOver waits until this node's revocations will outlive it. The constant handOver limits the wait.
+func (n *Node) awaitHandOver(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, handOver)
+	defer cancel()
+	poll := time.NewTicker(5 * time.Millisecond)
+	defer poll.Stop()
+	began := steady()
+	// The command also makes the loop publish an up-to-date view of the cluster.
+	if n.loop.do(ctx, func(core *gossip.Core) error { core.RequestAcks(); return nil }) != nil {
+		return
+	}
+	for {
+		fate := n.backend.pendingHandOver(ctx, began)
+		if fate == "" {
+			return
+		}
+		select {
+		case <-poll.C:
+		case <-n.Failed():
+			return
+		case <-ctx.Done():
+			n.log.Warn("leaving before every peer has acknowledged this node's revocations; " + fate)
+			return
+		}
+	}
+}

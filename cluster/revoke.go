@@ -1,11 +1,17 @@
 package cluster
 
-// This file has the methods that change the list.
-
 import (
 	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
 
 	"rescind"
+	"rescind/gossip"
+	"rescind/internal/base/rules"
+	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/replica"
 )
 
 // Revoke revokes the tokens that rev covers. This node rejects those tokens at once, even before Revoke returns. Revoke
@@ -35,46 +41,275 @@ import (
 //
 // Calling Revoke again is always safe, and repeats any work that is unfinished.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	return n.engine().Revoke(ctx, rev, ack)
+	start := time.Now()
+	var record rescind.Record
+	var receipt rescind.Receipt
+	err := n.state.checkAccepting()
+	if err == nil {
+		record, err = n.replica.Record(rev, ack, n.cfg.Now())
+	}
+	if err == nil {
+		s := submission{start: start, issuer: rev.Issuer, ack: ack, purpose: rev.Purpose}
+		receipt, err = n.writer.submit(ctx, record, s)
+	}
+	n.counters.countRevokeError(err)
+	receipt.Warnings = rev.Key.Warnings()
+	if rev.Scope == rescind.ScopeKID || rev.Scope == rescind.ScopeClientID || rev.Scope == rescind.ScopeIss {
+		receipt.Warnings = append(receipt.Warnings, n.backend.restartWarnings("revocation")...)
+	}
+	return receipt, err
 }
 
-// Consume accepts a one-time token whose signature and times the caller has verified. For the first use, it returns nil
-// once this node has stored the use, or in strict mode with Config.SQL, once the database has. The use then replicates,
-// and each node refuses the token as soon as the use arrives there. Consume identifies a token that has no jti claim in
-// the same way as Revoke does.
-//
-// In the mode rescind.Available, this node accepts the token if it knows of no earlier use. Two nodes can therefore
-// each accept the token before they learn of each other's use. They detect that afterwards; see [DoubleUse]. In the
-// mode rescind.Strict, at most one use succeeds in the whole cluster, and none succeeds while JetStream, or the
-// database of Config.SQL, is unavailable.
-//
-// Use the same mode for all tokens of one kind. An Available use makes no claim in JetStream or in the database, so a
-// later Strict use on another node succeeds unless the earlier use has already replicated.
-//
-// In the mode rescind.Strict, t may also name the value of a [rescind.Counter].
-//
-// The errors are rescind.ErrConsumed, ErrRevoked, ErrUndecided, ErrStrictOff, ErrStale (see Config.MaxStaleness),
-// ErrPredated, *rescind.InvalidError, and those of Revoke. The outcome is unknown if the error is
-// ErrUndecided, if ctx ends, or if the disk fails. The token may then be permanently consumed although no call
-// succeeded. The exception is an error that also matches rescind.ErrNotConsumed: the token is then still unused.
-func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
-	return n.engine().Consume(ctx, t, mode)
+// maxProposals is the capacity of the queue in which new records wait for the event loop.
+const maxProposals = 1024
+
+// proposal is a new record that waits for the event loop to give it a sequence number, store it and replicate it.
+type proposal struct {
+	record rescind.Record
+	waiter *ackWaiter
 }
 
-// Suspend refuses all tokens of a subject, including those that are issued later, until the suspension ends or
-// [Node.Reinstate] lifts it. Like Revoke, it waits for the acknowledgements that ack requires. The receipt's
-// IssuedBefore is the end of the suspension.
+// writer is the write path for every record that this node accepts. A write has three steps: add the record to the
+// in-memory set, queue (propose) it for the event loop to store and replicate, and wait as the write's plan says; see
+// plan.go.
 //
-// Suspend returns the same errors as Revoke. A node that is not ready returns rescind.ErrNotReady. If a reader of the
-// feed does not enforce suspensions, Suspend succeeds and the receipt has a warning.
-func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
-	return n.engine().Suspend(ctx, s, ack)
+// It guarantees that a record is in effect on this node before it is proposed, and that a write succeeds only after
+// this node has stored the record. All methods are safe for concurrent use.
+type writer struct {
+	name     string // The node's name, used to label latency measurements.
+	life     *lifecycle
+	state    *nodeState
+	backend  backend
+	records  *recordSet
+	replica  *replica.Replica
+	feed     *followerFeed
+	counters *counters
+
+	deadlines missedDeadlines
+
+	isAckConfigured atomic.Bool // The policy names an ack level, instead of leaving it to the default.
+
+	proposals chan proposal // The loop receives from this channel.
+	wantsAcks chan struct{} // A signal makes the loop ask all peers to acknowledge the records that it has sent.
+	acks      ackTracker    // The loop reports commits and acknowledgements to this tracker.
+	dedup     dedupCache
 }
 
-// Reinstate lifts the suspension of a subject. It waits for the same acknowledgements and returns the same errors as
-// Revoke. Tokens that were issued up to the receipt's IssuedBefore stay refused. If the subject is not suspended,
-// Reinstate revokes no token, and the receipt has a warning. Its record is then kept only while an earlier suspension
-// may still arrive; see docs/library/bans.md.
-func (n *Node) Reinstate(ctx context.Context, r rescind.Reinstatement, ack rescind.Ack) (rescind.Receipt, error) {
-	return n.engine().Reinstate(ctx, r, ack)
+// submission is what a caller of writer.submit knows besides the record.
+type submission struct {
+	start   time.Time // The propagation delay is measured from this time of the request.
+	issuer  string    // The record counts towards this issuer's quota.
+	ack     rescind.Ack
+	purpose rules.Purpose
+}
+
+// reliesOnLaterWrite reports whether the record may be one of several, of which only the last waits for the peers. That
+// one wait suffices, because a peer that acknowledges a record has this node's earlier records too.
+func (s submission) reliesOnLaterWrite() bool {
+	return s.ack == rescind.AckLocal || s.purpose == rules.ForImport
+}
+
+// submit adds a record to the set, and waits until the record is as durable as the ack level requires.
+func (w *writer) submit(ctx context.Context, record rescind.Record, s submission) (rescind.Receipt, error) {
+	if w.records.exceedsWithdrawals(record) {
+		return rescind.Receipt{}, fmt.Errorf(
+			"%w: %w (the limit is %d); revoke this issuer without withdrawing it, or wait for a withdrawal to expire",
+			rescind.ErrFull, rescind.ErrTooManyWithdrawals, maxWithdrawn)
+	}
+	joined, changed, err := w.records.addForIssuer(ctx, record, s)
+	if err != nil {
+		return rescind.Receipt{}, err
+	}
+	telemetry.MarkStage(w.name, telemetry.Merged)
+	return w.replicate(ctx, joined, changed, s)
+}
+
+// submitInternal is like submit, but for a revocation that the node itself initiates, such as ending a session after
+// its one-time token was used twice. No issuer's quota applies, and the call waits only for this node's storage.
+func (w *writer) submitInternal(ctx context.Context, record rescind.Record) error {
+	if err := w.state.checkAccepting(); err != nil {
+		return err
+	}
+	joined, err := w.records.add(record)
+	if err != nil {
+		return fmt.Errorf("revoke a session: %w", err)
+	}
+	return w.persist(ctx, time.Now(), joined, localWrite)
+}
+
+// replicate stores a record and waits as its plan requires, except where an earlier call has done so. The record must
+// already be in the set. The parameter changed is false if the set held the same record before this request.
+func (w *writer) replicate(
+	ctx context.Context, record rescind.Record, changed bool, s submission,
+) (receipt rescind.Receipt, err error) {
+	work := w.remainingWork(record, changed, s)
+	switch work.kind {
+	case writeAndWait:
+		if err := w.propose(ctx, record, work.waiter); err != nil {
+			return rescind.Receipt{}, err
+		}
+		err = w.awaitAndRemember(ctx, record, work.waiter)
+	case waitOnly:
+		w.acks.Rejoin(work.waiter, work.upTo)
+		signal(w.wantsAcks) // The earlier writes may have asked only a sample of the peers.
+		err = w.awaitAndRemember(ctx, record, work.waiter)
+	case answerAtOnce: // The waiter already holds the earlier call's acknowledgements.
+	}
+	if s.reliesOnLaterWrite() && nodeapi.Stored(err) {
+		w.dedup.noteLocal(work.waiter.Number())
+	}
+
+	receipt = w.receiptOf(record, work.waiter)
+	if err != nil {
+		receipt.Reason = w.backend.obstacle(work.waiter.level)
+	}
+	return receipt, err
+}
+
+// writeWork is what a call must still do for its record.
+type writeWork struct {
+	kind   workKind
+	waiter *ackWaiter
+	upTo   uint64 // With waitOnly, the peers must acknowledge this node's records up to this sequence number.
+}
+
+type workKind uint8
+
+const (
+	writeAndWait workKind = iota // The call stores and sends the record under a new sequence number, and waits.
+	waitOnly                     // The call writes nothing, and waits for records that this node has stored earlier.
+	answerAtOnce                 // The call neither writes nor waits.
+)
+
+// remainingWork compares what a call requires with what earlier calls have achieved for the same record.
+func (w *writer) remainingWork(record rescind.Record, changed bool, s submission) writeWork {
+	plan := w.plan(s.ack, kindOfRevocation(s.purpose, record))
+
+	// Even a record that was already in the set may not be durable, because an earlier request may still be writing it,
+	// or because a peer has sent it. Only the cache w.dedup shows what earlier calls have achieved.
+	earlier, lastLocal, isCached := w.dedup.find(record)
+	isRepeat := isCached && !changed
+	if !isRepeat {
+		return writeWork{kind: writeAndWait, waiter: w.newWaiter(s.start, plan)}
+	}
+
+	// lastLocal is the sequence number of the latest record that relies on a later write. That record may belong to the
+	// same logout, so this call must wait for it too.
+	upTo := earlier.seq
+	if !s.reliesOnLaterWrite() {
+		upTo = max(upTo, lastLocal)
+	}
+
+	// fulfils copies the earlier call's acknowledgements into its argument, so a call that waits needs another waiter.
+	answered := w.newWaiter(s.start, plan)
+	isFulfilled := earlier.fulfils(answered)
+	switch {
+	case isFulfilled && upTo == earlier.seq:
+		// The earlier call has waited for everything that this call requires.
+		return writeWork{kind: answerAtOnce, waiter: answered}
+	case isFulfilled:
+		// This record is confirmed, but a newer record relies on this call's wait.
+		return writeWork{kind: waitOnly, waiter: w.newWaiter(s.start, plan), upTo: upTo}
+	case earlier.writes >= maxWrites:
+		// Acknowledgements are missing, but a caller that asks for too many must not cause writes without end.
+		return writeWork{kind: waitOnly, waiter: w.newWaiter(s.start, plan), upTo: upTo}
+	default:
+		// Acknowledgements are missing, and a new write reaches the peers sooner than a repair does.
+		return writeWork{kind: writeAndWait, waiter: w.newWaiter(s.start, plan)}
+	}
+}
+
+// awaitAndRemember is like await. If the record is stored, even unconfirmed, it caches the result for repeats.
+func (w *writer) awaitAndRemember(ctx context.Context, record rescind.Record, waiter *ackWaiter) error {
+	err := w.await(ctx, waiter)
+	if nodeapi.Stored(err) {
+		w.dedup.remember(record, waiter)
+	}
+	return err
+}
+
+// receiptOf describes a record, and the acknowledgements that waiter has collected for it.
+func (w *writer) receiptOf(record rescind.Record, waiter *ackWaiter) rescind.Receipt {
+	receipt := waiter.Receipt()
+	receipt.Digest = record.Digest
+	receipt.IssuedBefore, receipt.ExpiresAt = record.IssuedBefore.Time(), record.ExpiresAt.Time()
+	id := w.backend.Identity()
+	receipt.Version = replica.Version{
+		Origin: gossip.Origin(id.Origin),
+		At:     gossip.Position{Epoch: id.Epoch, Seq: waiter.Number()},
+	}.String()
+	return receipt
+}
+
+// persist stores a record that is already in the set, and that has no ack level and no receipt.
+func (w *writer) persist(ctx context.Context, start time.Time, record rescind.Record, kind writeKind) error {
+	waiter := w.newWaiter(start, w.plan(rescind.AckDefault, kind))
+	if err := w.propose(ctx, record, waiter); err != nil {
+		return err
+	}
+	return w.await(ctx, waiter)
+}
+
+// plan returns the plan for a write at this node, under the present policy.
+func (w *writer) plan(ack rescind.Ack, kind writeKind) writePlan {
+	level := ackLevel{
+		ack:      w.replica.Ack(ack),
+		isNamed:  ack != rescind.AckDefault || w.isAckConfigured.Load(),
+		isOfCall: ack != rescind.AckDefault,
+	}
+
+	mode := w.backend.writeMode()
+	hasDefaultMajority := mode == modeDisks && !level.isNamed && level.ack == rescind.AckMajority
+	if hasDefaultMajority && w.state.isReady() {
+		level.ack = w.state.majorityOfKnownDisks()
+	}
+	return planWrite(mode, level, kind)
+}
+
+// newWaiter returns an ackWaiter, which collects the peers' acknowledgements of one record. The parameter start is the
+// time at which the call began.
+func (w *writer) newWaiter(start time.Time, plan writePlan) *ackWaiter {
+	waiter := &ackWaiter{
+		writePlan: plan,
+		start:     start,
+		state:     w.state,
+		replicas:  &w.acks.replicas,
+		stored:    make(chan struct{}),
+		pending:   plan.awaits,
+		asksAll:   asksAll(w.backend.writeMode(), plan),
+	}
+	if plan.awaits.has(ackQuorum) {
+		waiter.beginCount()
+	}
+	return waiter
+}
+
+// propose queues a record for the event loop to store and replicate. The record must already be in the set. If the
+// queue is full, propose waits. It stops waiting and returns an error if the storage has an outage.
+func (w *writer) propose(ctx context.Context, record rescind.Record, waiter *ackWaiter) error {
+	p := proposal{record, waiter}
+	for {
+		// Try to queue the record even if ctx has ended: the record is already in effect on this node, so it must
+		// replicate.
+		select {
+		case w.proposals <- p:
+			return nil
+		default:
+		}
+		changed, outage := w.backend.outage()
+		if outage != nil {
+			return outage
+		}
+		select {
+		case w.proposals <- p:
+			return nil
+		case <-changed:
+		case <-w.life.failed:
+			return w.life.unavailable()
+		case <-w.life.stopped:
+			return rescind.ErrClosed
+		case <-ctx.Done():
+			return fmt.Errorf("put the revocation into the stream: %w", context.Cause(ctx))
+		}
+	}
 }

@@ -13,8 +13,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/token"
 )
 
@@ -144,7 +144,7 @@ func (a application) open(t *testing.T, cfg guard.Config, log *strings.Builder) 
 		cfg.Secret = secret
 	}
 	cfg.Lifetime, cfg.Logger = max(cfg.Lifetime, a.accessLife, a.refreshLife), slog.New(slog.NewTextHandler(log, nil))
-	node := openMember(t, engine.Config{Memory: &engine.Memory{}, MaxLifetime: cfg.Lifetime})
+	node := openMember(t, cluster.Config{Memory: &cluster.Memory{}, MaxLifetime: cfg.Lifetime})
 	g := must(guard.New(t.Context(), node, cfg))
 	t.Cleanup(func() { g.Close() })
 	return g

@@ -22,8 +22,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
@@ -96,7 +96,7 @@ func BenchmarkVerifyES256(b *testing.B) {
 
 func benchGuard(b *testing.B, cfg guard.Config) *guard.Guard {
 	cfg.Lifetime, cfg.Logger = lifetime, slog.New(slog.DiscardHandler)
-	node := must(drivers.Open(b.Context(), engine.Config{
+	node := must(drivers.Open(b.Context(), cluster.Config{
 		DataDir: b.TempDir(), Logger: cfg.Logger,
 		EmptyUntil: fixtures.EmptyUntil(),
 	}))

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -34,7 +34,7 @@ func TestOneUserCannotFillTheList(t *testing.T) {
 	for _, claim := range []string{"sid", "jti", "nonce"} {
 		dir := t.TempDir()
 		synctest.Test(t, func(t *testing.T) {
-			node := openMember(t, engine.Config{DataDir: dir, MaxRevocations: 200})
+			node := openMember(t, cluster.Config{DataDir: dir, MaxRevocations: 200})
 			var g *guard.Guard
 			var last string
 			for replica := range 5 {
@@ -54,9 +54,9 @@ func TestOneUserCannotFillTheList(t *testing.T) {
 func TestUserMethodsWorkOnAFullList(t *testing.T) {
 	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
-	member := openMember(t, engine.Config{
+	member := openMember(t, cluster.Config{
 		DataDir: t.TempDir(), Key: key, MaxRevocations: 8,
-		Followers: &engine.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
+		Followers: &cluster.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
 	})
 	following := must(follower.Open(t.Context(), follower.Config{
 		Parents: []string{member.FollowAddr()}, Key: stream.DeriveKeys(key, "rescind").FollowerText(),

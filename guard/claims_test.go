@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -104,7 +104,7 @@ func TestBadClaimsNameTheField(t *testing.T) {
 func TestOneUserCannotFillTheListWithLinksOrLogouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		captureLog(t)
-		g := newGuard(t, openMember(t, engine.Config{DataDir: t.TempDir(), MaxRevocations: 500}), guard.Config{})
+		g := newGuard(t, openMember(t, cluster.Config{DataDir: t.TempDir(), MaxRevocations: 500}), guard.Config{})
 		for user, spend := range map[string]func(string) error{
 			"uses":     func(raw string) error { return g.UseOnce(t.Context(), own(raw)) },
 			"logs out": func(raw string) error { return g.LogoutClaims(t.Context(), own(raw)) },

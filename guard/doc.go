@@ -14,7 +14,7 @@
 //
 // To learn the code, read guard.go first, and then middleware.go for a check and logout.go for a logout. A guard only
 // joins three parts: [rescind/token] verifies tokens, [rescind/internal/logout] carries out logouts, and
-// [rescind/internal/engine] holds the list.
+// [rescind/cluster] holds the list.
 //
 // # Which method to call
 //

@@ -19,9 +19,9 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/internal/testing/storetest"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -68,13 +68,13 @@ func newGuard(t *testing.T, node guard.Node, cfg guard.Config) *guard.Guard {
 }
 
 // drivers start real members whose disks store nothing. Package auto has the tests of a restart.
-var drivers = engine.Drivers{
-	OpenDisk: func(cfg engine.Config, _ engine.StoreKeys, _ *slog.Logger) (engine.Disk, error) {
+var drivers = cluster.Drivers{
+	OpenDisk: func(cfg cluster.Config, _ cluster.StoreKeys, _ *slog.Logger) (cluster.Disk, error) {
 		return storetest.OpenBlankDisk(cfg.DataDir)
 	},
 }
 
-func openMember(t *testing.T, cfg engine.Config) *engine.Node {
+func openMember(t *testing.T, cfg cluster.Config) *cluster.Node {
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	node := must(drivers.Open(t.Context(), cfg))
 	t.Cleanup(func() { node.Close() })
@@ -86,7 +86,7 @@ func withGuard(t *testing.T, cfg guard.Config, test func(*testing.T, *guard.Guar
 	log, dir := captureLog(t), t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(300 * time.Millisecond)
-		test(t, newGuard(t, openMember(t, engine.Config{DataDir: dir}), cfg), log)
+		test(t, newGuard(t, openMember(t, cluster.Config{DataDir: dir}), cfg), log)
 	})
 }
 
@@ -300,7 +300,7 @@ func TestErrorsNameTheCure(t *testing.T) {
 			t.Errorf("the log names the secret's length %d times, want once: %s", n, log)
 		}
 	})
-	for _, node := range []guard.Node{nil, (*engine.Node)(nil), (*follower.Node)(nil)} {
+	for _, node := range []guard.Node{nil, (*cluster.Node)(nil), (*follower.Node)(nil)} {
 		_, err := guard.New(t.Context(), node, guard.Config{Secret: secret, Lifetime: lifetime})
 		wantText(t, err, "the node is nil")
 	}
@@ -351,7 +351,7 @@ func TestTokensWithoutTheUserClaimAreNoticed(t *testing.T) {
 func TestUnconfirmedLogoutIsNoSuccess(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		g := newGuard(t, openMember(t, engine.Config{DataDir: dir, Ack: 1}), guard.Config{})
+		g := newGuard(t, openMember(t, cluster.Config{DataDir: dir, Ack: 1}), guard.Config{})
 		raw := mint(claims{"sub": "ada"})
 		for range 2 {
 			want(t, call(g.Logout, "/", raw), 202, "")
@@ -393,7 +393,7 @@ func TestReadyFreshAlsoFailsWhileChecksAreRefused(t *testing.T) {
 }
 
 func TestBadSettingsNameTheField(t *testing.T) {
-	node := openMember(t, engine.Config{DataDir: t.TempDir(), MaxLifetime: lifetime})
+	node := openMember(t, cluster.Config{DataDir: t.TempDir(), MaxLifetime: lifetime})
 	for _, c := range []struct {
 		cfg  guard.Config
 		text string

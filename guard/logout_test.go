@@ -14,10 +14,10 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/internal/testing/fixtures"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -209,8 +209,8 @@ func TestLogoutExtendsTheRecordOfASharedID(t *testing.T) {
 func TestRetryAtAFollowerIsUnconfirmedToo(t *testing.T) {
 	captureLog(t)
 	key := bytes.Repeat([]byte{7}, 32)
-	member := openMember(t, engine.Config{
-		DataDir: t.TempDir(), Key: key, Ack: 1, Followers: &engine.Followers{Listen: "127.0.0.1:0"},
+	member := openMember(t, cluster.Config{
+		DataDir: t.TempDir(), Key: key, Ack: 1, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
 	})
 	node := must(follower.Open(t.Context(), follower.Config{
 		Parents: []string{member.FollowAddr()}, Key: stream.DeriveKeys(key, "rescind").FollowerText(),
@@ -238,7 +238,7 @@ func TestRetryAtAFollowerIsUnconfirmedToo(t *testing.T) {
 func TestAClientCannotWeakenItsLogout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		captureLog(t)
-		g := newGuard(t, openMember(t, engine.Config{DataDir: t.TempDir(), Ack: 1}), guard.Config{})
+		g := newGuard(t, openMember(t, cluster.Config{DataDir: t.TempDir(), Ack: 1}), guard.Config{})
 		for _, query := range []string{"ack=local", "timeout=true", "ack=%zz"} {
 			for _, logout := range []http.HandlerFunc{g.Logout, g.LogoutEverywhere} {
 				raw := mint(claims{"sub": rand.Text(), "sid": rand.Text()})

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/token"
 )
 
@@ -19,13 +19,13 @@ const predated = "urn:rescind:problem:predated"
 func withReplica(t *testing.T, test func(t *testing.T, restart func() *guard.Guard, log *bytes.Buffer)) {
 	log := captureLog(t)
 	synctest.Test(t, func(t *testing.T) {
-		var node *engine.Node
+		var node *cluster.Node
 		test(t, func() *guard.Guard {
 			if node != nil {
 				node.Close()
 			}
 			time.Sleep(300 * time.Millisecond)
-			node = openMember(t, engine.Config{Memory: &engine.Memory{}, MaxLifetime: lifetime})
+			node = openMember(t, cluster.Config{Memory: &cluster.Memory{}, MaxLifetime: lifetime})
 			return newGuard(t, node, guard.Config{})
 		}, log)
 	})

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/internal/testing/fixtures"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -25,11 +25,11 @@ import (
 func atEachRole(t *testing.T, test func(*testing.T, guard.Node)) {
 	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
-	t.Run("member", func(t *testing.T) { test(t, openMember(t, engine.Config{DataDir: t.TempDir()})) })
+	t.Run("member", func(t *testing.T) { test(t, openMember(t, cluster.Config{DataDir: t.TempDir()})) })
 	t.Run("follower", func(t *testing.T) {
-		member := openMember(t, engine.Config{
+		member := openMember(t, cluster.Config{
 			DataDir: t.TempDir(), Key: key,
-			Followers: &engine.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
+			Followers: &cluster.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
 		})
 		node := must(follower.Open(t.Context(), follower.Config{
 			Parents: []string{member.FollowAddr()}, Key: stream.DeriveKeys(key, "rescind").FollowerText(),

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
@@ -46,7 +46,7 @@ func TestGuardLogoutByCookies(t *testing.T) {
 }
 
 // unconfirming is a node whose peers never confirm a revocation.
-type unconfirming struct{ *engine.Node }
+type unconfirming struct{ *cluster.Node }
 
 func (n unconfirming) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	return must(n.Node.Revoke(ctx, r, ack)), rescind.ErrUnconfirmed
@@ -54,7 +54,7 @@ func (n unconfirming) Revoke(ctx context.Context, r rescind.Revocation, ack resc
 
 func TestUnconfirmedLogoutKeepsTheCookieForARetry(t *testing.T) {
 	captureLog(t)
-	g := newGuard(t, unconfirming{openMember(t, engine.Config{DataDir: t.TempDir()})}, inCookieToo)
+	g := newGuard(t, unconfirming{openMember(t, cluster.Config{DataDir: t.TempDir()})}, inCookieToo)
 	got := callWith(g.Logout, http.Header{"Cookie": {"jwt=" + mint(claims{"sid": "a"})}})
 	if got.Code != http.StatusAccepted || len(got.Result().Cookies()) > 0 {
 		t.Errorf("%d with %v", got.Code, got.Header())

@@ -5,14 +5,14 @@ import (
 	"net/http"
 	"testing"
 
+	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/engine"
 )
 
 // A caller of the guard's handlers adds one record for a session and one for its user, however many tokens it has.
 func TestRepeatedLogoutsShareTheirRecords(t *testing.T) {
 	t.Parallel()
-	node := openMember(t, engine.Config{DataDir: t.TempDir()})
+	node := openMember(t, cluster.Config{DataDir: t.TempDir()})
 	g := newGuard(t, node, guard.Config{})
 	for records, handler := range []http.HandlerFunc{me(g), g.Logout, g.LogoutEverywhere} {
 		for i := range 3 {

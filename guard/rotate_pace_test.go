@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -30,8 +30,8 @@ func withAndWithoutRetries(t *testing.T, test func(*testing.T, guard.Config)) {
 func TestClientsThatRefreshAfter50SecondsDoNotFillTheList(t *testing.T) {
 	const devices = 25
 	withAndWithoutRetries(t, func(t *testing.T, cfg guard.Config) {
-		node := must(drivers.Open(t.Context(), engine.Config{
-			Memory: &engine.Memory{}, MaxRevocations: 400, Logger: slog.Default(),
+		node := must(drivers.Open(t.Context(), cluster.Config{
+			Memory: &cluster.Memory{}, MaxRevocations: 400, Logger: slog.Default(),
 		}))
 		defer node.Close()
 		g := newGuard(t, node, cfg)

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -51,7 +51,7 @@ func TestLogoutSessionReportsWhatEndsNothing(t *testing.T) {
 func TestOneUserCannotFillTheListWithSessions(t *testing.T) {
 	captureLog(t)
 	synctest.Test(t, func(t *testing.T) {
-		node := openMember(t, engine.Config{Memory: &engine.Memory{}, MaxRevocations: 400})
+		node := openMember(t, cluster.Config{Memory: &cluster.Memory{}, MaxRevocations: 400})
 		g := newGuard(t, node, guard.Config{})
 		signOut := g.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if err := g.LogoutSession(r.Context(), r.FormValue("sid")); err != nil {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/engine"
 	"rescind/internal/logout"
 	"rescind/token"
 )
@@ -23,7 +23,7 @@ func TestLogoutThroughAWrapperOutlastsItsTokenOrFails(t *testing.T) {
 	for _, kept := range []time.Duration{time.Hour, lifetime} {
 		log, dir := captureLog(t), t.TempDir()
 		synctest.Test(t, func(t *testing.T) {
-			node := openMember(t, engine.Config{DataDir: dir, MaxLifetime: kept})
+			node := openMember(t, cluster.Config{DataDir: dir, MaxLifetime: kept})
 			g, ctx := newGuard(t, struct{ guard.Node }{node}, guard.Config{}), t.Context()
 			expiry := time.Now().Add(lifetime)
 			forADay := func(user string, session any) string {
@@ -81,7 +81,7 @@ func (n *changingLifetime) MaxLifetime() time.Duration {
 
 func TestLogoutFailsAfterAWrappedLifetimeHasFallen(t *testing.T) {
 	log := captureLog(t)
-	node := &changingLifetime{Node: openMember(t, engine.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})}
+	node := &changingLifetime{Node: openMember(t, cluster.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})}
 	g := newGuard(t, node, guard.Config{})
 	node.isLowered.Store(true)
 	want(t, call(g.Logout, "/logout", access(claims{"sub": "ada", "sid": "phone"})), 500, "could not be handled")
@@ -95,7 +95,7 @@ func TestLogoutFailsAfterAWrappedLifetimeHasFallen(t *testing.T) {
 
 // A verifier that cannot see the node's lifetime accepts tokens of 30 days. Only a token that needs them must fail.
 func TestDefaultLifetimeFailsOnlyTheLogoutOfALongToken(t *testing.T) {
-	member := openMember(t, engine.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})
+	member := openMember(t, cluster.Config{DataDir: t.TempDir(), MaxLifetime: time.Hour})
 	wrapped := struct{ guard.Node }{member}
 	verifier := must(token.NewVerifier(t.Context(), token.VerifierConfig{
 		Checker: wrapped, Issuers: []token.TrustedIssuer{{

@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rescind/cluster"
 	"rescind/guard"
 	"rescind/internal/base/rules"
-	"rescind/internal/engine"
 	"rescind/internal/network/admission"
 	"rescind/token"
 )
@@ -64,8 +64,8 @@ func TestAYearOfRefreshes(t *testing.T) {
 	}
 	log := captureLog(t)
 	synctest.Test(t, func(t *testing.T) {
-		node := must(drivers.Open(t.Context(), engine.Config{
-			Memory: &engine.Memory{}, MaxRevocations: f.maxRecords, MaxLifetime: f.month, Logger: slog.Default(),
+		node := must(drivers.Open(t.Context(), cluster.Config{
+			Memory: &cluster.Memory{}, MaxRevocations: f.maxRecords, MaxLifetime: f.month, Logger: slog.Default(),
 		}))
 		defer node.Close()
 		g := must(guard.New(t.Context(), node, guard.Config{

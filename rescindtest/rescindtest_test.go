@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -51,8 +51,8 @@ func TestOrders(t *testing.T) {
 // TestLikeARealNode gives both the same calls at random, and closes them near the end.
 func TestLikeARealNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		member, err := engine.Drivers{}.Open(t.Context(), engine.Config{
-			Memory: &engine.Memory{EmptyUntil: time.Now().Add(time.Hour)}, // Like the fake, it has no start time.
+		member, err := cluster.Drivers{}.Open(t.Context(), cluster.Config{
+			Memory: &cluster.Memory{EmptyUntil: time.Now().Add(time.Hour)}, // Like the fake, it has no start time.
 			Logger: slog.New(slog.DiscardHandler),
 		})
 		if err != nil {

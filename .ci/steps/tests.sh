@@ -55,7 +55,7 @@ quick_races() {
   local set='FilterMatchesBesideWriters|MergeAllBesideOthers|NoFalseNegative.*'
   local leases='.*Lease.*'
   local fleets='LargeFleetRepeatsLostMessages|ParentInALargeFleet.*'
-  race_test -parallel 6 -run "^Test($spread|$stores|$callers|$leases|$fleets|$set)\$" ./internal/engine ./filter || code=1
+  race_test -parallel 6 -run "^Test($spread|$stores|$callers|$leases|$fleets|$set)\$" ./cluster ./filter || code=1
   # The slowest packages come first, so that all processors are busy until the end.
   race_test ./follow ./guard/... ./internal/storage/sqllog ./internal/storage/sqldb ./internal/storage/sessionstore \
     ./follow/follower ./follow/stream ./gossip/transport ./internal/network/seal ./internal/replica \
@@ -76,7 +76,7 @@ races() {
 # other.
 other_races() {
   local code=0 covered='engine|network/seal|replica|freshness|lease|sessionstore|storage/sqldb|storage/sqllog'
-  race_test -parallel 6 ./internal/engine || code=1
+  race_test -parallel 6 ./cluster || code=1
   race_test -parallel 2 ./cmd/internal/followers || code=1
   # These tests open thousands of damaged folders, each in the same way as far as goroutines go.
   local damage='^Test(PowerCutAtEveryStep|FlippedBitIsFoundOrHarmless|TornLog)$'

@@ -15,6 +15,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/cmd/node/internal/server"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/wiring/config"
@@ -317,7 +318,7 @@ func (tr *trial) makeBackup() (err error) {
 	if err != nil {
 		return err
 	}
-	earlier, err := cluster.Start(cluster.Config{
+	earlier, err := drivers.All.Start(cluster.Config{
 		Cluster: cfg.Cluster.Name, Name: "earlier", Key: key, DataDir: tr.file(tr.user),
 		Logger: slog.New(slog.DiscardHandler), EmptyUntil: fixtures.EmptyUntil(),
 	})

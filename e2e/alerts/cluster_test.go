@@ -14,6 +14,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/gossip"
 	"rescind/gossip/transport"
@@ -97,7 +98,7 @@ func wrongClock(f *fixture) (fault, fix func()) {
 	fault = func() {
 		ahead.Store(int64(20 * time.Second))
 		var err error
-		d, err = cluster.Start(cluster.Config{
+		d, err = drivers.All.Start(cluster.Config{
 			Name: "d", Key: f.key(), DataDir: f.path("d"), Logger: slog.New(slog.DiscardHandler), ServeStale: true,
 			Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: a.settings["gossip.join"].([]string)},
 			Now:    func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) },

@@ -13,6 +13,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/server/diagnosis"
 	"rescind/internal/testing/fixtures"
@@ -64,7 +65,7 @@ func runNode(config []byte) error {
 	if c.NATS != "" {
 		cfg.NATS = &cluster.NATS{URL: c.NATS}
 	}
-	n, err := cluster.Start(cfg)
+	n, err := drivers.All.Start(cfg)
 	if err != nil {
 		return err
 	}

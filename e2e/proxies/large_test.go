@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/forwardauth"
 	"rescind/internal/testing/fixtures"
 )
 
 // startBeforeReplica runs p in front of one node that keeps its list in memory and forwards the claim groups.
 func startBeforeReplica(t *testing.T, p proxy) string {
-	node, err := cluster.Open(t.Context(), cluster.Config{Memory: &cluster.Memory{}, Logger: quiet})
+	node, err := drivers.All.Open(t.Context(), cluster.Config{Memory: &cluster.Memory{}, Logger: quiet})
 	if err != nil {
 		t.Fatal(err)
 	}

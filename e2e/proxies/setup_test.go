@@ -12,6 +12,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/server/extauthz"
 	"rescind/internal/server/forwardauth"
@@ -112,7 +113,7 @@ var quiet = slog.New(slog.DiscardHandler)
 
 func open(t testing.TB, name string, join []string) *cluster.Node {
 	t.Helper()
-	node, err := cluster.Start(cluster.Config{
+	node, err := drivers.All.Start(cluster.Config{
 		Name: name, DataDir: t.TempDir(), JoinTimeout: time.Second, Bootstrap: join == nil, Logger: quiet,
 		Gossip:     &cluster.Gossip{Bind: "127.0.0.1:0", Join: join},
 		ServeStale: true, // Two nodes cannot be named members.

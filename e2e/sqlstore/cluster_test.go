@@ -16,6 +16,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/network/embedded"
 	"rescind/internal/server/diagnosis"
 	"rescind/internal/testing/fixtures"
@@ -220,7 +221,7 @@ func TestDefaultGossipAddress(t *testing.T) {
 	}
 	advertisedAfter := func(commands string) string {
 		must(exec.Command("sh", "-ec", commands).Output())(t)
-		n := must(cluster.Start(cluster.Config{
+		n := must(drivers.All.Start(cluster.Config{
 			SQL: poolOf(t, "postgres://127.0.0.1:1/absent"), Key: clusterKey, Gossip: &cluster.Gossip{},
 			Logger: new(logbook).logger(),
 		}))(t)

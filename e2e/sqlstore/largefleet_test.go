@@ -15,6 +15,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/network/embedded"
 	"rescind/internal/protocol/fleet"
 	"rescind/internal/server/diagnosis"
@@ -192,7 +193,7 @@ func TestLargeFleetWithANewStoreWaitsForItsSeed(t *testing.T) {
 		cfg := cluster.Config{SQL: poolOf(t, d.URL()), Key: clusterKey, Logger: log.logger()}
 		withGossip(silent.Addr().String())(&cfg)
 		starts.Go(func() {
-			if n, err := cluster.Open(ctx, cfg); err == nil {
+			if n, err := drivers.All.Open(ctx, cfg); err == nil {
 				t.Error("a replica is ready")
 				n.Close()
 			}

@@ -13,6 +13,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/cmd/node/internal/database"
 	"rescind/guard"
 	"rescind/internal/storage/sqllog"
@@ -124,7 +125,7 @@ func TestWrongURLs(t *testing.T) {
 
 	absent := poolOf(t, "postgres://app:"+password+"@"+must(proc.FreeAddr())(t)+"/app")
 	log := new(logbook)
-	n := must(cluster.Start(cluster.Config{SQL: absent, Key: clusterKey, Logger: log.logger()}))(t)
+	n := must(drivers.All.Start(cluster.Config{SQL: absent, Key: clusterKey, Logger: log.logger()}))(t)
 	defer n.Close()
 	fixtures.Eventually(t, "a warning", func() bool { return strings.Contains(log.String(), "waiting for the database") })
 	wantError(t, errors.New(n.Status().Reasons[0].Text+log.String()), "connection refused")

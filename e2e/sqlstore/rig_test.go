@@ -18,6 +18,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/cmd/node/internal/database"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
@@ -127,7 +128,7 @@ func tryOpen(t testing.TB, db *sql.DB, changes ...func(*cluster.Config)) (replic
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	defer cancel()
-	n, err := cluster.Open(ctx, cfg)
+	n, err := drivers.All.Open(ctx, cfg)
 	t.Cleanup(func() {
 		if n != nil {
 			n.Close()

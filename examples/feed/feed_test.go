@@ -18,6 +18,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/stream"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/fixtures"
@@ -160,7 +161,7 @@ func TestReaderInPython(t *testing.T) {
 	var urls, seeds []string
 	for range 2 {
 		n, err := cluster.Open(t.Context(), cluster.Config{
-			DataDir: t.TempDir(), Cluster: "shop", Key: key, Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds},
+			Drivers: drivers.All, DataDir: t.TempDir(), Cluster: "shop", Key: key, Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds},
 			Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, ServeStale: true,
 			EmptyUntil: fixtures.EmptyUntil(),
 		})

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/stream"
 	"rescind/internal/testing/fixtures"
 )
@@ -41,7 +42,7 @@ func TestSampleRefusesWhileItIsCutOff(t *testing.T) {
 	needPython(t)
 	key := []byte(strings.Repeat("k", 32))
 	node, err := cluster.Open(t.Context(), cluster.Config{
-		DataDir: t.TempDir(), Cluster: "shop", Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		Drivers: drivers.All, DataDir: t.TempDir(), Cluster: "shop", Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
 		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {

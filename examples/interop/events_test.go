@@ -14,6 +14,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/ssf"
 	"rescind/internal/testing/fixtures"
@@ -92,7 +93,7 @@ const adminToken = "an-admin-token-for-this-test"
 // newTransmitter serves a node that notifies receivers, and returns its URL.
 func newTransmitter(t *testing.T, receivers []ssf.Receiver) string {
 	t.Helper()
-	node, err := cluster.Open(t.Context(), cluster.Config{DataDir: t.TempDir(), EmptyUntil: fixtures.EmptyUntil()})
+	node, err := cluster.Open(t.Context(), cluster.Config{Drivers: drivers.All, DataDir: t.TempDir(), EmptyUntil: fixtures.EmptyUntil()})
 	if err != nil {
 		t.Fatal(err)
 	}

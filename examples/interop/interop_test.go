@@ -16,6 +16,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/forwardauth"
 	"rescind/internal/server/httpapi"
 	"rescind/token"
@@ -35,7 +36,7 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	t.Helper()
-	return newSiteWith(t, cluster.Config{})
+	return newSiteWith(t, cluster.Config{Drivers: drivers.All})
 }
 
 // newSiteWith starts a site whose node has the given settings and a new data directory.

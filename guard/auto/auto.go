@@ -31,10 +31,10 @@ import (
 	"errors"
 	"sync"
 
+	"rescind/cluster"
 	"rescind/guard"
 	"rescind/guard/internal/environment"
 	"rescind/guard/internal/opening"
-	"rescind/internal/engine"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/issuerrow"
 	"rescind/internal/wiring/config"
@@ -107,7 +107,7 @@ func (r *replica) Serve(ctx context.Context, verifier *token.Verifier, issuer st
 }
 
 func (r *replica) awaitReady(ctx context.Context) error {
-	reasons := func() []string { return engine.Words(r.node.Status().Reasons) }
+	reasons := func() []string { return cluster.Words(r.node.Status().Reasons) }
 	return opening.Error("auto", opening.AwaitReady(ctx, r.node, reasons))
 }
 

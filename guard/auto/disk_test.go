@@ -19,6 +19,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/guard"
@@ -30,7 +31,7 @@ import (
 
 func openMember(t *testing.T, cfg cluster.Config) *cluster.Node {
 	cfg.Logger, cfg.EmptyUntil = quiet, fixtures.EmptyUntil()
-	node := must(cluster.Open(t.Context(), cfg))
+	node := must(drivers.All.Open(t.Context(), cfg))
 	t.Cleanup(func() { node.Close() })
 	return node
 }

@@ -22,7 +22,6 @@ import (
 	"rescind/guard"
 	"rescind/guard/auto"
 	"rescind/guard/followguard"
-	"rescind/internal/engine"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
 	"rescind/token"
@@ -227,7 +226,7 @@ func TestLaterDifferenceIsReportedUntilItEnds(t *testing.T) {
 		p.Close()
 		p.start(t, guard.Config{Lifetime: time.Hour, UserClaim: claim})
 		fixtures.Eventually(t, "the status follows the parent's claim "+claim, func() bool {
-			return engine.Has(node.Status().Reasons, engine.ReasonNamesDiffer) == (claim != "")
+			return cluster.Has(node.Status().Reasons, cluster.ReasonNamesDiffer) == (claim != "")
 		})
 	}
 }

@@ -29,12 +29,12 @@ package gossipguard
 import (
 	"context"
 
+	"rescind/cluster"
+	"rescind/cluster/transports"
 	"rescind/guard"
 	"rescind/guard/internal/environment"
 	"rescind/guard/internal/member"
 	"rescind/guard/internal/opening"
-	"rescind/internal/engine"
-	"rescind/internal/engine/transports"
 )
 
 // Open starts the replica that cfg and the environment describe, and returns a guard once it can check tokens. ctx
@@ -47,10 +47,10 @@ func Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
 	loader.Lean = true
 	app, cfg := opening.Split(cfg)
 
-	describe := func() (engine.Config, error) {
+	describe := func() (cluster.Config, error) {
 		settings, err := environment.Load(loader, app)
 		if err != nil {
-			return engine.Config{}, err
+			return cluster.Config{}, err
 		}
 		return settings.Member(environment.Options(settings, app))
 	}

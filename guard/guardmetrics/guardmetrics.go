@@ -12,11 +12,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"rescind/cluster/membermetrics"
 	"rescind/follow/follower"
 	"rescind/follow/followermetrics"
 	"rescind/guard"
 	"rescind/internal/base/telemetry/promtable"
-	"rescind/internal/engine/membermetrics"
 	"rescind/token/tokenmetrics"
 )
 

@@ -8,11 +8,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"rescind/cluster"
 	"rescind/follow/stream"
 	"rescind/guard"
 	"rescind/guard/followguard"
 	"rescind/guard/guardmetrics"
-	"rescind/internal/engine"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
@@ -74,16 +74,16 @@ func wantNoGuarantee(t *testing.T, g *guard.Guard, others ...string) {
 }
 
 func TestFollowerOfAMemberWithADisk(t *testing.T) {
-	drivers := engine.Drivers{
-		OpenDisk: func(cfg engine.Config, _ engine.StoreKeys, _ *slog.Logger) (engine.Disk, error) {
+	drivers := cluster.Drivers{
+		OpenDisk: func(cfg cluster.Config, _ cluster.StoreKeys, _ *slog.Logger) (cluster.Disk, error) {
 			return storetest.OpenBlankDisk(cfg.DataDir)
 		},
 	}
-	member, err := drivers.Open(t.Context(), engine.Config{
+	member, err := drivers.Open(t.Context(), cluster.Config{
 		DataDir:     t.TempDir(),
 		Key:         clusterKey,
 		MaxLifetime: time.Hour,
-		Followers:   &engine.Followers{Listen: "127.0.0.1:0"},
+		Followers:   &cluster.Followers{Listen: "127.0.0.1:0"},
 		Logger:      slog.New(slog.DiscardHandler),
 		EmptyUntil:  fixtures.EmptyUntil(),
 	})

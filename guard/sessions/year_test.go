@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rescind/cluster"
 	"rescind/guard"
 	"rescind/guard/sessions"
-	"rescind/internal/engine"
 	"rescind/internal/storage/sessionstore"
 	"rescind/token"
 )
@@ -43,8 +43,8 @@ func TestAYearOfSessions(t *testing.T) {
 		months = *yearDays / 30
 	}
 	synctest.Test(t, func(t *testing.T) {
-		config := engine.Config{Memory: &engine.Memory{}, MaxLifetime: month, Logger: quiet}
-		node := must(engine.Drivers{}.Open(t.Context(), config))
+		config := cluster.Config{Memory: &cluster.Memory{}, MaxLifetime: month, Logger: quiet}
+		node := must(cluster.Drivers{}.Open(t.Context(), config))
 		defer node.Close()
 		sessionstore.Set(node, sessionstore.NewMemory())
 		time.Sleep(time.Minute) // The list refuses logins from before its start.

@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
@@ -36,7 +37,7 @@ func BenchmarkCachedCheck(b *testing.B) {
 				}
 			}
 			secret, log := []byte("q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1uXo5NiC0eTzWb"), slog.New(slog.DiscardHandler)
-			node, err := cluster.Open(b.Context(), cluster.Config{
+			node, err := drivers.All.Open(b.Context(), cluster.Config{
 				DataDir: b.TempDir(), Logger: log,
 				EmptyUntil: fixtures.EmptyUntil(),
 			})

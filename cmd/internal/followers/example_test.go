@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 )
 
@@ -16,7 +17,7 @@ func Example() {
 	ctx := context.Background()
 	dir, _ := os.MkdirTemp("", "rescind")
 	defer os.RemoveAll(dir)
-	member, err := cluster.Open(ctx, cluster.Config{DataDir: dir, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}})
+	member, err := drivers.All.Open(ctx, cluster.Config{DataDir: dir, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}})
 	if err != nil {
 		log.Fatal(err)
 	}

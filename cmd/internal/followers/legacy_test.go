@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/filter"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
@@ -52,7 +53,7 @@ func firstReleaseBackup(t *testing.T, used, revoked rescind.Token) *bytes.Buffer
 }
 
 func openLegacyMember(t *testing.T) *cluster.Node {
-	n, err := cluster.Open(t.Context(), cluster.Config{
+	n, err := drivers.All.Open(t.Context(), cluster.Config{
 		Cluster: "c", Name: "member", Key: legacySecret, DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},
 		EmptyUntil: fixtures.EmptyUntil(),

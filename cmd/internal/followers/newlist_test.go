@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -16,7 +17,7 @@ func TestFollowerTakesTheStartTimeOfANewList(t *testing.T) {
 		Key: secret, DataDir: t.TempDir(), Logger: quiet, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
 	}
 	older := rescind.Token{Issuer: "app", ID: "older", IssuedAt: rescind.MillisOf(time.Now().Add(-time.Second))}
-	member := must(cluster.Start(cfg))
+	member := must(drivers.All.Start(cfg))
 	t.Cleanup(func() { member.Close() })
 
 	// The follower connects while the member still waits for its start time.
@@ -39,7 +40,7 @@ func TestFollowerTakesTheStartTimeOfANewList(t *testing.T) {
 	cfg.Followers.Listen, cfg.EmptyUntil = member.FollowAddr(), fixtures.EmptyUntil()
 	member.Close()
 	fixtures.Eventually(t, "the member has its port again", func() bool {
-		restarted, err := cluster.Start(cfg)
+		restarted, err := drivers.All.Start(cfg)
 		if err == nil {
 			member = restarted
 		}

@@ -13,6 +13,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/internal/testing/fixtures"
@@ -62,7 +63,7 @@ func members(t *testing.T, count int) (nodes []*cluster.Node, parents []string) 
 			cfg.Gossip = &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds}
 			cfg.ServeStale = true // The cluster is open.
 		}
-		n, err := cluster.Start(cfg)
+		n, err := drivers.All.Start(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}

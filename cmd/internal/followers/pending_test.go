@@ -12,6 +12,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/internal/protocol/keys"
@@ -33,7 +34,7 @@ func loneMember(t *testing.T, change func(*cluster.Config)) *cluster.Node {
 	if cfg.NATS != nil && cfg.SharedLog == nil {
 		cfg.Members = []string{cfg.Name}
 	}
-	n := must(cluster.Open(t.Context(), cfg))
+	n := must(drivers.All.Open(t.Context(), cfg))
 	t.Cleanup(func() { n.Close() })
 	return n
 }

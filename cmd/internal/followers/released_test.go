@@ -17,6 +17,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/internal/server/ssf"
@@ -80,7 +81,7 @@ func (r *recording) member(cfg cluster.Config) *cluster.Node {
 	cfg.ServeStale = cfg.DataDir != "" && cfg.NATS != nil // The recorded member belongs to an open cluster.
 	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
 	defer cancel()
-	n, err := cluster.Open(ctx, cfg)
+	n, err := drivers.All.Open(ctx, cfg)
 	if err != nil {
 		r.t.Fatal(err)
 	}

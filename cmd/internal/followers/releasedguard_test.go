@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/guard"
 	"rescind/internal/testing/recorded"
 	"rescind/token"
@@ -62,7 +63,7 @@ func (r *recording) withCopyInBubble(member *cluster.Node, test func(*testing.T,
 	var backup bytes.Buffer
 	must(member.Backup(r.t.Context(), &backup))
 	r.InBubble(r.t, func(t *testing.T, _ *recorded.Recording) {
-		node := must(cluster.Open(t.Context(), cluster.Config{
+		node := must(drivers.All.Open(t.Context(), cluster.Config{
 			Key: recorded.Key, Memory: &cluster.Memory{EmptyUntil: time.Now().Add(time.Hour)}, Logger: quiet,
 		}))
 		t.Cleanup(func() { node.Close() })

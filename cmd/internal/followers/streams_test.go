@@ -14,6 +14,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
@@ -178,7 +179,7 @@ func TestStreamsEndWhereTheNodeCannotKnow(t *testing.T) {
 		if i == 0 {
 			cfg.Now = skewed(&memberSkew)
 		}
-		n := must(cluster.Start(cfg))
+		n := must(drivers.All.Start(cfg))
 		t.Cleanup(func() { n.Close() })
 		nodes, seeds = append(nodes, n), append(seeds, n.GossipAddr())
 	}

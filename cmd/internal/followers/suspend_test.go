@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 	"rescind/internal/testing/fixtures"
 )
@@ -96,7 +97,7 @@ func TestSuspendNeedsAMember(t *testing.T) {
 func TestDecisionsSurviveBackupsAndRestarts(t *testing.T) {
 	t.Parallel()
 	member := func(dir string) *cluster.Node {
-		n := must(cluster.Open(t.Context(), cluster.Config{
+		n := must(drivers.All.Open(t.Context(), cluster.Config{
 			Name: "m", Key: secret, DataDir: dir, Logger: quiet,
 			EmptyUntil: fixtures.EmptyUntil(),
 		}))

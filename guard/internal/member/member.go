@@ -5,9 +5,9 @@ package member
 import (
 	"context"
 
+	"rescind/cluster"
 	"rescind/guard"
 	"rescind/guard/internal/opening"
-	"rescind/internal/engine"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/issuerrow"
 	"rescind/token"
@@ -16,10 +16,10 @@ import (
 // Kind is what distinguishes the packages that open a member.
 type Kind struct {
 	Package string // Each error begins with this name.
-	Drivers engine.Drivers
+	Drivers cluster.Drivers
 
 	// Describe reads the settings. Its result may lack the key, if the database stores one.
-	Describe func() (engine.Config, error)
+	Describe func() (cluster.Config, error)
 }
 
 // Open starts the member, and returns its guard once the member is ready. ctx governs only that wait.
@@ -30,7 +30,7 @@ func (k Kind) Open(ctx context.Context, cfg guard.Config) (*guard.Guard, error) 
 type backend struct {
 	Kind
 	starting context.Context // This is the context of Open.
-	node     *engine.Node    // Start sets this field.
+	node     *cluster.Node   // Start sets this field.
 }
 
 // Start reads the settings and starts the node.
@@ -45,21 +45,21 @@ func (b *backend) Start() (guard.Node, error) {
 	if b.node, err = b.Drivers.Start(cfg); err != nil {
 		return nil, opening.Error(b.Package, err)
 	}
-	return engine.AsPublic(b.node), nil
+	return b.node, nil
 }
 
 // RecordSettings keeps the guard's settings in the database, and sends them to the followers.
 func (b *backend) RecordSettings(ctx context.Context, _ *token.Verifier, entry issuertext.Entry) {
-	settings := engine.IssuerSettings{Claims: issuertext.Texts(entry.TrustedIssuer), Standing: entry.Standing}
-	engine.RecordSettings(ctx, b.node, settings)
+	settings := cluster.IssuerSettings{Claims: issuertext.Texts(entry.TrustedIssuer), Standing: entry.Standing}
+	cluster.RecordSettings(ctx, b.node, settings)
 }
 
 // SettingsReader returns a reader of the settings in the node's database, or nil.
-func (b *backend) SettingsReader() issuerrow.Reader { return engine.SettingsReader(b.node) }
+func (b *backend) SettingsReader() issuerrow.Reader { return cluster.SettingsReader(b.node) }
 
 // Serve waits for the node.
 func (b *backend) Serve(ctx context.Context, _ *token.Verifier, _ string) error {
-	reasons := func() []string { return engine.Words(b.node.Status().Reasons) }
+	reasons := func() []string { return cluster.Words(b.node.Status().Reasons) }
 	return opening.Error(b.Package, opening.AwaitReady(ctx, b.node, reasons))
 }
 

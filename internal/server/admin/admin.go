@@ -17,7 +17,7 @@ import (
 	"log/slog"
 	"time"
 
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/internal/server/diagnosis"
 	"rescind/internal/server/revoke"
 )
@@ -25,8 +25,8 @@ import (
 // Node is the part of a node that the admin endpoints need. *cluster.Node implements it. Some endpoints need
 // further methods, such as those of [Archive].
 type Node interface {
-	Status() engine.Status
-	Watch(ctx context.Context) iter.Seq[engine.Event]
+	Status() cluster.Status
+	Watch(ctx context.Context) iter.Seq[cluster.Event]
 }
 
 // Endpoints holds the handlers for one version of the settings. Its fields must not change once it is in use.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/internal/base/problem"
-	"rescind/internal/engine"
 	"rescind/internal/server/access"
 	"rescind/internal/server/wire"
 	"rescind/internal/storage/backup"
@@ -20,8 +20,8 @@ import (
 // has only Backup. An endpoint answers 501 if the node lacks its method.
 type Archive interface {
 	Backup(ctx context.Context, w io.Writer) (records int, err error)
-	Restore(ctx context.Context, r io.Reader) (engine.Restored, error)
-	RestoreRetired(ctx context.Context, r io.Reader) (engine.Restored, error)
+	Restore(ctx context.Context, r io.Reader) (cluster.Restored, error)
+	RestoreRetired(ctx context.Context, r io.Reader) (cluster.Restored, error)
 }
 
 // backupSource is the part of Archive that followers have too.
@@ -31,7 +31,7 @@ type backupSource interface {
 
 // restorer is the part of Archive that restores a backup under the current key.
 type restorer interface {
-	Restore(ctx context.Context, r io.Reader) (engine.Restored, error)
+	Restore(ctx context.Context, r io.Reader) (cluster.Restored, error)
 }
 
 const (
@@ -75,7 +75,7 @@ const maxDiscarded = 1 << 30
 
 // PostBackup merges the backup in the request body into the node's revocations.
 func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
-	var restore func(context.Context, io.Reader) (engine.Restored, error)
+	var restore func(context.Context, io.Reader) (cluster.Restored, error)
 	retired := r.URL.Query().Get("allow_retired_key") == "true"
 	if node, ok := e.Node.(restorer); ok && !retired {
 		restore = node.Restore

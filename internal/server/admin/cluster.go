@@ -5,43 +5,43 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/server/diagnosis"
 	"rescind/internal/server/wire"
 )
 
-// ClusterStatus is the response of GET /v1/cluster, made from a [engine.Status]. Durations have their unit in their
+// ClusterStatus is the response of GET /v1/cluster, made from a [cluster.Status]. Durations have their unit in their
 // names, and are null where nothing has been measured.
 type ClusterStatus struct {
-	Cluster     string          `json:"cluster"`
-	Identity    string          `json:"identity"`
-	Name        string          `json:"name"`
-	Origin      string          `json:"origin"`
-	Epoch       uint64          `json:"epoch"`
-	Version     string          `json:"version"`
-	UptimeMS    float64         `json:"uptime_ms"`
-	Ready       bool            `json:"ready"`
-	Draining    bool            `json:"draining"`
-	InMemory    bool            `json:"in_memory,omitzero"`
-	ListStart   time.Time       `json:"list_start,omitzero"` // left out if the list has no start time
-	Provisional bool            `json:"provisional,omitzero"`
-	Minority    bool            `json:"minority,omitzero"`
-	Reasons     []string        `json:"reasons"`
-	Problems    []problemJSON   `json:"problems"`
-	StalenessMS *float64        `json:"staleness_ms"`
-	Members     []memberJSON    `json:"members"`
-	Bound       string          `json:"bound"` // the cluster.BoundKind: "majority" or "listed"
-	Quorum      *quorumJSON     `json:"quorum"`
-	Revocations revocationsJSON `json:"revocations"`
-	Transports  []transportJSON `json:"carriers"`
-	Comparisons comparisonsJSON `json:"comparisons"`
-	Counters    engine.Counters `json:"counters"`
-	Window      windowJSON      `json:"window"`
-	Key         keyJSON         `json:"key,omitzero"`
-	Settings    *settingsJSON   `json:"settings,omitempty"`
-	Followers   *followersJSON  `json:"followers,omitempty"` // the followers of this node
-	Follows     *followingJSON  `json:"follows,omitempty"`   // set only on a follower
+	Cluster     string           `json:"cluster"`
+	Identity    string           `json:"identity"`
+	Name        string           `json:"name"`
+	Origin      string           `json:"origin"`
+	Epoch       uint64           `json:"epoch"`
+	Version     string           `json:"version"`
+	UptimeMS    float64          `json:"uptime_ms"`
+	Ready       bool             `json:"ready"`
+	Draining    bool             `json:"draining"`
+	InMemory    bool             `json:"in_memory,omitzero"`
+	ListStart   time.Time        `json:"list_start,omitzero"` // left out if the list has no start time
+	Provisional bool             `json:"provisional,omitzero"`
+	Minority    bool             `json:"minority,omitzero"`
+	Reasons     []string         `json:"reasons"`
+	Problems    []problemJSON    `json:"problems"`
+	StalenessMS *float64         `json:"staleness_ms"`
+	Members     []memberJSON     `json:"members"`
+	Bound       string           `json:"bound"` // the cluster.BoundKind: "majority" or "listed"
+	Quorum      *quorumJSON      `json:"quorum"`
+	Revocations revocationsJSON  `json:"revocations"`
+	Transports  []transportJSON  `json:"carriers"`
+	Comparisons comparisonsJSON  `json:"comparisons"`
+	Counters    cluster.Counters `json:"counters"`
+	Window      windowJSON       `json:"window"`
+	Key         keyJSON          `json:"key,omitzero"`
+	Settings    *settingsJSON    `json:"settings,omitempty"`
+	Followers   *followersJSON   `json:"followers,omitempty"` // the followers of this node
+	Follows     *followingJSON   `json:"follows,omitempty"`   // set only on a follower
 }
 
 type keyJSON struct {
@@ -87,7 +87,7 @@ type followingJSON struct {
 	Promise string   `json:"promise"`
 }
 
-func followersOf(s *engine.FollowStats) *followersJSON {
+func followersOf(s *cluster.FollowStats) *followersJSON {
 	if s == nil {
 		return nil
 	}
@@ -175,7 +175,7 @@ func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 		ListStart:   st.ListStart.UTC(),
 		Provisional: st.Provisional,
 		Minority:    st.Minority,
-		Reasons:     engine.Words(st.Reasons),
+		Reasons:     cluster.Words(st.Reasons),
 		Problems:    problemsOf(e.Problems()),
 		StalenessMS: wire.MillisOrNull(st.Staleness.Bound, st.Staleness.Known),
 		Bound:       string(st.Bound),
@@ -202,7 +202,7 @@ type clusterJSON struct {
 }
 
 // storeOf returns the node's store as the setting store.kind names it, or "" for a follower, which has none.
-func storeOf(st engine.Status) string {
+func storeOf(st cluster.Status) string {
 	switch {
 	case st.Follows != nil:
 		return ""
@@ -226,7 +226,7 @@ func problemsOf(found []diagnosis.Problem) []problemJSON {
 	return out
 }
 
-func membersOf(members []engine.Member) []memberJSON {
+func membersOf(members []cluster.Member) []memberJSON {
 	out := make([]memberJSON, 0, len(members))
 	for _, m := range members {
 		out = append(out, memberJSON{
@@ -255,7 +255,7 @@ func byScope(counts map[rescind.Scope]int) map[string]int {
 	return out
 }
 
-func windowOf(h engine.Histogram) windowJSON {
+func windowOf(h cluster.Histogram) windowJSON {
 	out := windowJSON{SumMS: wire.Millis(h.Sum), Buckets: make([]bucketJSON, 0, len(h.Counts))}
 	for i, n := range h.Counts {
 		out.Count += n

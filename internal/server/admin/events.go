@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/internal/base/problem"
-	"rescind/internal/engine"
 	"rescind/internal/server/sse"
 )
 
-// Event is one event of GET /v1/events, made from a [engine.Event].
+// Event is one event of GET /v1/events, made from a [cluster.Event].
 type Event struct {
 	At           time.Time  `json:"at"`
 	Scope        string     `json:"scope,omitempty"`
@@ -26,18 +26,18 @@ type Event struct {
 	Lost         int        `json:"lost,omitzero"`   // earlier events dropped because the reader was slow
 }
 
-func newEvent(e engine.Event) Event {
+func newEvent(e cluster.Event) Event {
 	out := Event{At: e.At.UTC(), Member: e.Member, State: string(e.State), Lost: e.Lost}
 	if e.Cause != nil {
 		out.Cause = e.Cause.Error()
 	}
-	if e.Kind == engine.EventRevoked {
+	if e.Kind == cluster.EventRevoked {
 		out.Scope = e.Record.Digest.Scope().String()
 		out.Digest = e.Record.Digest.String()
 		out.IssuedBefore, out.ExpiresAt = timesOf(e.Record)
 		out.Here = e.Here
 	}
-	if e.Kind == engine.EventDecided {
+	if e.Kind == cluster.EventDecided {
 		out.Scope, out.Digest, out.Here = e.Decision.Subject.Scope().String(), e.Decision.Subject.String(), e.Here
 		out.IssuedBefore, out.Decision = new(e.Decision.IssuedBefore.Time()), "reinstated"
 		if e.Decision.Suspended {
@@ -62,7 +62,7 @@ func (e *Endpoints) GetEvents(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(e.Drained, cancel)()
-	events := make(chan engine.Event)
+	events := make(chan cluster.Event)
 	all := e.Node.Watch(ctx) // subscribe before the client sees the response begin
 	done := make(chan struct{})
 	defer func() { cancel(); <-done }()

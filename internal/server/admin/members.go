@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"strings"
 
+	"rescind/cluster"
 	"rescind/internal/base/problem"
-	"rescind/internal/engine"
 	"rescind/internal/server/access"
 )
 
-// quorumJSON is a [engine.Quorum]; null in a cluster whose members are not named.
+// quorumJSON is a [cluster.Quorum]; null in a cluster whose members are not named.
 type quorumJSON struct {
 	List    uint64   `json:"list"`
 	Names   []string `json:"names"`
@@ -23,7 +23,7 @@ type quorumJSON struct {
 	Whole   bool     `json:"whole"`
 }
 
-func newQuorum(q *engine.Quorum) *quorumJSON {
+func newQuorum(q *cluster.Quorum) *quorumJSON {
 	if q == nil {
 		return nil
 	}

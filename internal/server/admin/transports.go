@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"rescind/internal/engine"
+	"rescind/cluster"
 )
 
 // transportJSON describes a transport for operators.
@@ -26,7 +26,7 @@ type transportJSON struct {
 	LastError     string `json:"last_error"`        // holds no credentials
 }
 
-func transportsOf(st engine.Status) []transportJSON {
+func transportsOf(st cluster.Status) []transportJSON {
 	out := make([]transportJSON, 0, len(st.Transports))
 	for _, c := range st.Transports {
 		out = append(out, transportJSON{

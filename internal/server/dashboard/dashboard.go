@@ -25,8 +25,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/internal/base/secret"
-	"rescind/internal/engine"
 	"rescind/internal/server/diagnosis"
 	"rescind/token"
 )
@@ -34,10 +34,10 @@ import (
 // Node is the node that the dashboard shows. *cluster.Node implements it. Its methods must be safe for concurrent
 // use.
 type Node interface {
-	Status() engine.Status
+	Status() cluster.Status
 
 	// Watch yields the node's events from the time of the call until ctx ends or the node closes.
-	Watch(ctx context.Context) iter.Seq[engine.Event]
+	Watch(ctx context.Context) iter.Seq[cluster.Event]
 }
 
 // Operator is an administrator who has signed in.
@@ -214,7 +214,7 @@ func (d *Dashboard) Run(ctx context.Context) {
 // Problems returns the node's current problems.
 func (d *Dashboard) Problems() []diagnosis.Problem { return d.problems(d.cfg.Node.Status()) }
 
-func (d *Dashboard) problems(st engine.Status) []diagnosis.Problem {
+func (d *Dashboard) problems(st cluster.Status) []diagnosis.Problem {
 	v := diagnosis.View{Status: st, Draining: d.cfg.Draining(), Now: time.Now()}
 	if d.cfg.Certificates != nil {
 		v.Certificates = d.cfg.Certificates()

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/internal/server/diagnosis"
 )
 
@@ -60,7 +60,7 @@ func (e *events) follow(ctx context.Context, n Node) {
 	for {
 		listed, second := 0, time.Now().Truncate(time.Second)
 		for ev := range n.Watch(ctx) {
-			if ev.Kind != engine.EventRevoked && ev.Kind != engine.EventDecided {
+			if ev.Kind != cluster.EventRevoked && ev.Kind != cluster.EventDecided {
 				continue // compare reports those, even after a burst
 			}
 			if s := ev.At.Truncate(time.Second); s != second {
@@ -85,13 +85,13 @@ func (e *events) follow(ctx context.Context, n Node) {
 	}
 }
 
-func revoked(ev engine.Event) event {
+func revoked(ev cluster.Event) event {
 	from := "accepted elsewhere"
 	if ev.Here {
 		from = "accepted here"
 	}
 	digest, kind := ev.Record.Digest, "revoked"
-	if ev.Kind == engine.EventDecided {
+	if ev.Kind == cluster.EventDecided {
 		digest, kind = ev.Decision.Subject, "reinstated"
 		if ev.Decision.Suspended {
 			kind = "suspended"
@@ -103,14 +103,14 @@ func revoked(ev engine.Event) event {
 // seen is the state that compare checks from one sample to the next.
 type seen struct {
 	ready      bool
-	members    map[string]engine.Member // by origin
-	transports map[string]bool          // connected, by name
-	problems   map[string]string        // the first text of each kind
+	members    map[string]cluster.Member // by origin
+	transports map[string]bool           // connected, by name
+	problems   map[string]string         // the first text of each kind
 }
 
-func newSeen(st engine.Status, problems []diagnosis.Problem) *seen {
+func newSeen(st cluster.Status, problems []diagnosis.Problem) *seen {
 	s := &seen{
-		ready: st.Ready, members: map[string]engine.Member{}, transports: map[string]bool{},
+		ready: st.Ready, members: map[string]cluster.Member{}, transports: map[string]bool{},
 		problems: map[string]string{},
 	}
 	for _, m := range st.Members {
@@ -128,7 +128,7 @@ func newSeen(st engine.Status, problems []diagnosis.Problem) *seen {
 }
 
 // compare lists the changes since the last sample: members, transports, readiness and problems.
-func (e *events) compare(now time.Time, st engine.Status, problems []diagnosis.Problem) {
+func (e *events) compare(now time.Time, st cluster.Status, problems []diagnosis.Problem) {
 	last, next := e.seen, newSeen(st, problems)
 	e.seen = next
 	if last == nil {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/gossip/transport"
-	"rescind/internal/engine"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/server/diagnosis"
 )
@@ -27,8 +27,8 @@ func TestABurstIsListedInPart(t *testing.T) {
 		<-n.watched
 		at := time.Now()
 		for i := range 200 {
-			n.events <- engine.Event{
-				Kind: engine.EventRevoked, At: at, Here: true,
+			n.events <- cluster.Event{
+				Kind: cluster.EventRevoked, At: at, Here: true,
 				Record: rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeSID, uint64(i+1), 1)},
 			}
 		}
@@ -60,8 +60,8 @@ func TestEventsAreBounded(t *testing.T) {
 // TestWhatDiffersIsListed: each change once, and nothing of what was so before.
 func TestWhatDiffersIsListed(t *testing.T) {
 	var e events
-	st := engine.Status{
-		Ready: true, Members: []engine.Member{{Name: "b", Origin: "1", State: engine.MemberAlive}},
+	st := cluster.Status{
+		Ready: true, Members: []cluster.Member{{Name: "b", Origin: "1", State: cluster.MemberAlive}},
 		Transports: []transport.Status{{Name: "nats", Connected: true}},
 	}
 	now := time.Unix(1_800_000_000, 0)
@@ -70,14 +70,14 @@ func TestWhatDiffersIsListed(t *testing.T) {
 	if list := e.latest(); len(list) != 0 {
 		t.Fatalf("nothing has changed, and it lists %+v", list)
 	}
-	next := engine.Status{
-		Members: []engine.Member{{Name: "b", Origin: "1", State: engine.MemberUnreachable},
-			{Name: "c", Origin: "2", State: engine.MemberAlive}}, Transports: []transport.Status{{Name: "nats"}},
+	next := cluster.Status{
+		Members: []cluster.Member{{Name: "b", Origin: "1", State: cluster.MemberUnreachable},
+			{Name: "c", Origin: "2", State: cluster.MemberAlive}}, Transports: []transport.Status{{Name: "nats"}},
 	}
 	e.compare(now, next, []diagnosis.Problem{
 		{Name: "new", What: "a new problem"}, {Name: "new", What: "another of the kind"},
 	})
-	e.compare(now, engine.Status{Ready: true}, nil)
+	e.compare(now, cluster.Status{Ready: true}, nil)
 	var got []string
 	for _, ev := range e.latest() {
 		got = append([]string{ev.Kind + ": " + ev.What}, got...)

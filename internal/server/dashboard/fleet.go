@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"rescind/cluster"
 	"rescind/internal/base/telemetry"
-	"rescind/internal/engine"
 	"rescind/internal/server/diagnosis"
 )
 
@@ -30,7 +30,7 @@ type branch struct {
 	rank int // 0 if it or one below it is stale, else 1
 }
 
-func behindOf(name string, s engine.Staleness) *behind {
+func behindOf(name string, s cluster.Staleness) *behind {
 	switch {
 	case !s.Known:
 		return &behind{name, "staleness unknown", "left"}
@@ -40,22 +40,22 @@ func behindOf(name string, s engine.Staleness) *behind {
 	return &behind{name, telemetry.FormatDuration(s.Bound), "alive"}
 }
 
-func fleetOf(st engine.Status) *fleet {
+func fleetOf(st cluster.Status) *fleet {
 	all := st.Followers
 	if all == nil {
 		return nil
 	}
 	tree := &fleet{Root: st.Name, Direct: len(all.Followers), Below: all.Below, Most: all.Most}
 	if o := all.Oldest; o.Name != "" {
-		tree.Stalest = behindOf(o.Name, engine.Staleness{Known: true, Bound: o.Behind})
+		tree.Stalest = behindOf(o.Name, cluster.Staleness{Known: true, Bound: o.Behind})
 	}
 	for _, f := range all.Followers {
 		b := branch{
-			behind:  *behindOf(f.Name, engine.Staleness{Known: f.Known, Bound: f.Staleness}),
+			behind:  *behindOf(f.Name, cluster.Staleness{Known: f.Known, Bound: f.Staleness}),
 			Address: f.Address, Since: telemetry.FormatDuration(f.Since), Below: f.Below,
 		}
 		if o := f.Oldest; o.Name != "" && o.Name != f.Name {
-			b.Stalest = behindOf(o.Name, engine.Staleness{Known: true, Bound: o.Behind})
+			b.Stalest = behindOf(o.Name, cluster.Staleness{Known: true, Bound: o.Behind})
 		}
 		if f.Oldest.Behind <= diagnosis.StaleAfter {
 			b.rank = 1

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/server/diagnosis"
 )
@@ -30,9 +30,9 @@ type sample struct {
 	at        time.Time
 	inForce   [recordfmt.NumScopes]uint64
 	window    []uint64
-	counters  engine.Counters
+	counters  cluster.Counters
 	lost      map[string]uint64 // by transport, messages not sent or overrun
-	staleness engine.Staleness
+	staleness cluster.Staleness
 	peers     []peer
 }
 
@@ -43,7 +43,7 @@ type peer struct {
 }
 
 // peersOf leaves out the members for which no bound is known.
-func peersOf(st engine.Status) []peer {
+func peersOf(st cluster.Status) []peer {
 	peers := make([]peer, 0, min(len(st.Members), keptPeers))
 	for _, m := range st.Members {
 		if m.Known && len(peers) < keptPeers {
@@ -53,7 +53,7 @@ func peersOf(st engine.Status) []peer {
 	return peers
 }
 
-func lostBy(st engine.Status) map[string]uint64 {
+func lostBy(st cluster.Status) map[string]uint64 {
 	lost := make(map[string]uint64, len(st.Transports))
 	for _, c := range st.Transports {
 		lost[c.Name] = c.Dropped + c.Overrun
@@ -67,7 +67,7 @@ type history struct {
 	samples []sample   // by time; the oldest is dropped
 }
 
-func (h *history) take(at time.Time, st engine.Status) {
+func (h *history) take(at time.Time, st cluster.Status) {
 	s := sample{
 		at: at, inForce: st.InForce, window: st.Window.Counts, counters: st.Counters, lost: lostBy(st),
 		staleness: st.Staleness, peers: peersOf(st),

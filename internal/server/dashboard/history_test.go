@@ -9,20 +9,20 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/internal/base/telemetry"
-	"rescind/internal/engine"
 	"rescind/internal/server/diagnosis"
 )
 
 // statusAfter is a node that accepts two sid a second, acknowledged in 2 ms.
-func statusAfter(seconds int) engine.Status {
-	st := engine.Status{Staleness: engine.Staleness{Known: true, Bound: time.Duration(seconds) * time.Millisecond}}
+func statusAfter(seconds int) cluster.Status {
+	st := cluster.Status{Staleness: cluster.Staleness{Known: true, Bound: time.Duration(seconds) * time.Millisecond}}
 	st.InForce[rescind.ScopeSID] = uint64(2 * seconds)
-	st.Window = engine.Histogram{
+	st.Window = cluster.Histogram{
 		Bounds: []time.Duration{time.Millisecond, 4 * time.Millisecond}, Counts: []uint64{0, uint64(2 * seconds), 0},
 	}
 	st.Counters.Healed = uint64(seconds)
-	st.Members = []engine.Member{
+	st.Members = []cluster.Member{
 		{Name: "b", Origin: "2", Known: true, Staleness: st.Staleness.Bound},
 		{Name: "a", Origin: "1", Known: seconds%2 == 0, Staleness: st.Staleness.Bound / 4},
 	}
@@ -155,15 +155,15 @@ func TestChartsStayInTheirFrame(t *testing.T) {
 func TestStalenessOfEachMember(t *testing.T) {
 	var h history
 	start := time.Unix(1_800_000_000, 0)
-	status := func(i int) engine.Status {
-		st := engine.Status{Staleness: engine.Staleness{Known: true, Bound: time.Second}}
+	status := func(i int) cluster.Status {
+		st := cluster.Status{Staleness: cluster.Staleness{Known: true, Bound: time.Second}}
 		for m, name := range []string{"g", "f", "e", "d", "c", "b", "a", "gone"} {
-			st.Members = append(st.Members, engine.Member{
-				Name: name, Origin: "of " + name, State: engine.MemberAlive, Known: true,
+			st.Members = append(st.Members, cluster.Member{
+				Name: name, Origin: "of " + name, State: cluster.MemberAlive, Known: true,
 				Staleness: time.Duration(m+1) * time.Millisecond,
 			})
 		}
-		st.Members[7].State = engine.MemberLeft
+		st.Members[7].State = cluster.MemberLeft
 		st.Members[0].Known = i < 30 // the partner of g fell silent
 		return st
 	}

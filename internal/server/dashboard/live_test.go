@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/internal/server/sse"
 )
 
@@ -70,8 +70,8 @@ func TestStreamSendsWhatHasChanged(t *testing.T) {
 	if first := readUntil(t, lines, "live-events", "No events yet"); len(first) != len(fragments) {
 		t.Errorf("at first it sends %v; want all", first)
 	}
-	n.change(func(st *engine.Status) {
-		st.Members = []engine.Member{{Name: "node-b", State: engine.MemberUnreachable}}
+	n.change(func(st *cluster.Status) {
+		st.Members = []cluster.Member{{Name: "node-b", State: cluster.MemberUnreachable}}
 	})
 	for _, name := range readUntil(t, lines, "live-members", "node-b") {
 		if name == "live-transports" {
@@ -90,7 +90,7 @@ func TestStreamSendsWhatHasChanged(t *testing.T) {
 // TestStreamOfHostileNames: a carriage return ends a line of server-sent events, too.
 func TestStreamOfHostileNames(t *testing.T) {
 	n := newFakeNode()
-	n.status.Members = []engine.Member{{Name: "x\revent: end\r\ndata: y\r\rz", State: engine.MemberAlive}}
+	n.status.Members = []cluster.Member{{Name: "x\revent: end\r\ndata: y\r\rz", State: cluster.MemberAlive}}
 	d := newDashboard(t, n, t.Context())
 	for i, part := range d.render(time.Now()) {
 		out := httptest.NewRecorder()

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"rescind"
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/token"
 )
 
@@ -20,34 +20,34 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // fakeNode shows a status, and the events that the test gives it.
 type fakeNode struct {
 	mu     sync.Mutex // guards status
-	status engine.Status
+	status cluster.Status
 
-	events  chan engine.Event
+	events  chan cluster.Event
 	watched chan struct{} // gets one for each Watch
 }
 
 func newFakeNode() *fakeNode {
 	return &fakeNode{
-		status: engine.Status{Name: "a", Ready: true, Staleness: engine.Staleness{Known: true}},
-		events: make(chan engine.Event, 1000), watched: make(chan struct{}, 100),
+		status: cluster.Status{Name: "a", Ready: true, Staleness: cluster.Staleness{Known: true}},
+		events: make(chan cluster.Event, 1000), watched: make(chan struct{}, 100),
 	}
 }
 
-func (n *fakeNode) Status() engine.Status {
+func (n *fakeNode) Status() cluster.Status {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.status
 }
 
-func (n *fakeNode) change(f func(*engine.Status)) {
+func (n *fakeNode) change(f func(*cluster.Status)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f(&n.status)
 }
 
-func (n *fakeNode) Watch(ctx context.Context) iter.Seq[engine.Event] {
+func (n *fakeNode) Watch(ctx context.Context) iter.Seq[cluster.Event] {
 	n.watched <- struct{}{}
-	return func(yield func(engine.Event) bool) {
+	return func(yield func(cluster.Event) bool) {
 		for {
 			select {
 			case e := <-n.events:

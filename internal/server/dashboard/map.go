@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math"
 
+	"rescind/cluster"
 	"rescind/internal/base/telemetry"
-	"rescind/internal/engine"
 )
 
 // clusterMap is the drawing of a node, the members and the transports that it
@@ -33,7 +33,7 @@ const (
 	maxPeers     = 13 // drawn; the table lists more
 )
 
-func newMap(st engine.Status, bad map[string]bool) clusterMap {
+func newMap(st cluster.Status, bad map[string]bool) clusterMap {
 	m := clusterMap{Self: mapNode{X: selfX, Y: selfY, Name: short(st.Name, 18)}}
 	peers := drawn(st.Members)
 	m.More = len(st.Members) - len(peers)
@@ -54,12 +54,12 @@ func newMap(st engine.Status, bad map[string]bool) clusterMap {
 	counts := countByState(st.Members)
 	m.Summary = fmt.Sprintf("%s sees %s: %d alive, %d unreachable, %d left.", st.Name,
 		telemetry.Plural(len(st.Members), "other member"),
-		counts[engine.MemberAlive], counts[engine.MemberUnreachable], counts[engine.MemberLeft])
+		counts[cluster.MemberAlive], counts[cluster.MemberUnreachable], counts[cluster.MemberLeft])
 	return m
 }
 
-func countByState(members []engine.Member) map[engine.MemberState]int {
-	counts := map[engine.MemberState]int{}
+func countByState(members []cluster.Member) map[cluster.MemberState]int {
+	counts := map[cluster.MemberState]int{}
 	for _, m := range members {
 		counts[m.State]++
 	}
@@ -67,9 +67,9 @@ func countByState(members []engine.Member) map[engine.MemberState]int {
 }
 
 // drawn returns the members that fit on the map, those with a problem first.
-func drawn(members []engine.Member) []engine.Member {
-	var out []engine.Member
-	for _, state := range []engine.MemberState{engine.MemberUnreachable, engine.MemberAlive, engine.MemberLeft} {
+func drawn(members []cluster.Member) []cluster.Member {
+	var out []cluster.Member
+	for _, state := range []cluster.MemberState{cluster.MemberUnreachable, cluster.MemberAlive, cluster.MemberLeft} {
 		for _, m := range members {
 			if m.State == state && len(out) < maxPeers {
 				out = append(out, m)
@@ -80,7 +80,7 @@ func drawn(members []engine.Member) []engine.Member {
 }
 
 // placed puts member i of n on the arc. If there are many, every second one is farther out.
-func placed(m engine.Member, i, n int, bad bool) mapNode {
+func placed(m cluster.Member, i, n int, bad bool) mapNode {
 	angle := math.Pi * (float64(i) + 0.5) / float64(n)
 	rx, ry := 170.0, 140.0
 	if n > 6 && i%2 == 1 {
@@ -93,12 +93,12 @@ func placed(m engine.Member, i, n int, bad bool) mapNode {
 	p.LinkX, p.LinkY = p.X, p.Y
 	p.TextX, p.TextY = tenth(selfX+0.52*(p.X-selfX)), tenth(selfY+0.52*(p.Y-selfY)+4)
 	switch {
-	case m.State == engine.MemberLeft:
+	case m.State == cluster.MemberLeft:
 		p.Link = "left"
 	case m.Known:
 		p.Link = telemetry.FormatDuration(m.Staleness)
 	}
-	if bad && m.State == engine.MemberAlive {
+	if bad && m.State == cluster.MemberAlive {
 		p.Class = "one-way"
 	}
 	return p

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"rescind/internal/engine"
+	"rescind/cluster"
 )
 
 // maxMatrix bounds the other members in the matrix. Those with a problem are shown first.
@@ -24,10 +24,10 @@ type matrixRow struct {
 
 type cell struct{ Text, Class string } // The cells on the diagonal are zero.
 
-func matrixOf(st engine.Status) matrix {
-	left := func(m engine.Member) bool { return m.State == engine.MemberLeft }
-	present := func(ms []engine.Member) []engine.Member { return slices.DeleteFunc(slices.Clone(ms), left) }
-	members := present(st.Members[:min(len(st.Members), engine.MaxLagged)])
+func matrixOf(st cluster.Status) matrix {
+	left := func(m cluster.Member) bool { return m.State == cluster.MemberLeft }
+	present := func(ms []cluster.Member) []cluster.Member { return slices.DeleteFunc(slices.Clone(ms), left) }
+	members := present(st.Members[:min(len(st.Members), cluster.MaxLagged)])
 	if len(members) == 0 || st.Follows != nil {
 		return matrix{}
 	}
@@ -36,13 +36,13 @@ func matrixOf(st engine.Status) matrix {
 	}
 	own := matrixRow{Name: st.Name, Cells: []cell{{}}}
 	for _, m := range members {
-		own.Cells = append(own.Cells, cellOf(engine.Lag{Records: m.Behind, Unheard: !isReachable(st, m)}))
+		own.Cells = append(own.Cells, cellOf(cluster.Lag{Records: m.Behind, Unheard: !isReachable(st, m)}))
 	}
 	rows := []matrixRow{own}
 	for i, m := range members {
 		row := matrixRow{Name: m.Name}
 		if isReachable(st, m) {
-			row.Cells = []cell{cellOf(engine.Lag{Records: m.Unacked})}
+			row.Cells = []cell{cellOf(cluster.Lag{Records: m.Unacked})}
 			for _, of := range members {
 				c := cellOf(m.Lags[of.Origin])
 				if of.Epoch == 0 { // a named member whose stream this node has never seen
@@ -58,10 +58,10 @@ func matrixOf(st engine.Status) matrix {
 }
 
 // isReachable reports whether m and this node reach each other, so that the report of m is recent.
-func isReachable(st engine.Status, m engine.Member) bool { return rowOf(st, m).Class == "alive" }
+func isReachable(st cluster.Status, m cluster.Member) bool { return rowOf(st, m).Class == "alive" }
 
 // mostTroubled returns the maxMatrix members with the most broken links. It reorders members.
-func mostTroubled(st engine.Status, members []engine.Member) []engine.Member {
+func mostTroubled(st cluster.Status, members []cluster.Member) []cluster.Member {
 	broken := map[string]int{}
 	for _, m := range members {
 		if !isReachable(st, m) {
@@ -75,13 +75,13 @@ func mostTroubled(st engine.Status, members []engine.Member) []engine.Member {
 			}
 		}
 	}
-	slices.SortStableFunc(members, func(a, b engine.Member) int {
+	slices.SortStableFunc(members, func(a, b cluster.Member) int {
 		return cmp.Compare(broken[b.Origin], broken[a.Origin])
 	})
 	return members[:maxMatrix]
 }
 
-func cellOf(lag engine.Lag) cell {
+func cellOf(lag cluster.Lag) cell {
 	behind := showCount(lag.Records) + " behind"
 	switch {
 	case lag.Unheard && lag.Records > 0:

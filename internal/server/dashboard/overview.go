@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/gossip/transport"
 	"rescind/internal/base/telemetry"
-	"rescind/internal/engine"
 	"rescind/internal/server/diagnosis"
 )
 
@@ -66,7 +66,7 @@ type state struct {
 	Health     health
 	Tiles      []tile
 	Internals  []tile
-	Follows    *engine.Following
+	Follows    *cluster.Following
 	Fleet      *fleet // nil: nobody may follow this node
 	Map        clusterMap
 	Members    []memberRow
@@ -100,7 +100,7 @@ func healthOf(ready bool, problems []diagnosis.Problem) health {
 type tile struct{ Name, Value, Note string }
 
 type memberRow struct {
-	engine.Member
+	cluster.Member
 	Class  string
 	Bar    float64 // the length of the staleness bar, from 0 to 100
 	Offset string  // how far the member's clock is ahead; "" if that cannot matter
@@ -156,9 +156,9 @@ func lastMinute(rates []bin, scope rescind.Scope) string {
 	return showNumber(float64(n) / 60)
 }
 
-func rowOf(st engine.Status, m engine.Member) memberRow {
+func rowOf(st cluster.Status, m cluster.Member) memberRow {
 	row := memberRow{Member: m, Class: string(m.State), Offset: showOffset(m.ClockSkew, m.ClockSkewError)}
-	if m.State == engine.MemberAlive && (!m.Known || m.Staleness > diagnosis.StaleLimit(st)) {
+	if m.State == cluster.MemberAlive && (!m.Known || m.Staleness > diagnosis.StaleLimit(st)) {
 		row.Class = "one-way"
 	}
 	if m.Known {
@@ -168,7 +168,7 @@ func rowOf(st engine.Status, m engine.Member) memberRow {
 }
 
 // tiles returns the figures that matter most, and the others.
-func tiles(st engine.Status) (first, internals []tile) {
+func tiles(st cluster.Status) (first, internals []tile) {
 	note := "this node has not synchronised with any peer"
 	if len(st.Members) > 0 {
 		note = "some members have not answered this node yet"
@@ -213,7 +213,7 @@ func tiles(st engine.Status) (first, internals []tile) {
 }
 
 // listTile shows the start time of a list that is kept in memory.
-func listTile(st engine.Status) tile {
+func listTile(st cluster.Status) tile {
 	const name = "List in memory since"
 	switch start := st.ListStart.UTC(); {
 	case st.Provisional:
@@ -228,7 +228,7 @@ func listTile(st engine.Status) tile {
 
 // reachTile shows which nodes this node reaches: its parent, or the number of members. For named members it also shows
 // how many are needed.
-func reachTile(st engine.Status) tile {
+func reachTile(st cluster.Status) tile {
 	q := st.Quorum
 	switch {
 	case st.Follows != nil:
@@ -237,7 +237,7 @@ func reachTile(st engine.Status) tile {
 		n := countByState(st.Members)
 		return tile{
 			"Other members reached",
-			showCount(n[engine.MemberAlive]), showCount(n[engine.MemberUnreachable]) + " unreachable",
+			showCount(n[cluster.MemberAlive]), showCount(n[cluster.MemberUnreachable]) + " unreachable",
 		}
 	}
 	note := fmt.Sprintf("%d are needed", q.Need)

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"rescind/cluster"
 	"rescind/follow"
 	feed "rescind/follow/stream"
-	"rescind/internal/engine"
 )
 
 // TestOverviewShowsTheQuorum: people see how many of the named members are reached and needed, and
@@ -19,8 +19,8 @@ func TestOverviewShowsTheQuorum(t *testing.T) {
 	if strings.Contains(strings.Join(d.render(now), "\n"), "Members reached") {
 		t.Error("the page of an open cluster shows a quorum")
 	}
-	n.change(func(st *engine.Status) {
-		st.Quorum = &engine.Quorum{
+	n.change(func(st *cluster.Status) {
+		st.Quorum = &cluster.Quorum{
 			Names: []string{"a", "b", "c"}, Size: 3, Need: 2, Reached: 1, Missing: []string{"b", "c"},
 		}
 	})
@@ -35,9 +35,9 @@ func TestOverviewShowsTheQuorum(t *testing.T) {
 // TestOverviewOfARelay shows its place in the tree, and does not call it alone.
 func TestOverviewOfARelay(t *testing.T) {
 	n := newFakeNode()
-	n.change(func(st *engine.Status) {
+	n.change(func(st *cluster.Status) {
 		st.Members, st.Transports = nil, nil
-		st.Follows = &engine.Following{Parent: "member-b"}
+		st.Follows = &cluster.Following{Parent: "member-b"}
 		st.Followers = &feed.Stats{Most: 1000, Below: 7, Followers: append(
 			make([]feed.Follower, 2*maxRows), feed.Follower{Name: "<relay>", Below: 7},
 			feed.Follower{Name: "slow-relay", Below: 1, Known: true, Oldest: follow.Oldest{Name: "pod", Behind: time.Minute}},
@@ -57,7 +57,7 @@ func TestOverviewOfARelay(t *testing.T) {
 }
 
 // overviewWith returns the overview of a node whose status has been changed.
-func overviewWith(t *testing.T, change func(*engine.Status)) string {
+func overviewWith(t *testing.T, change func(*cluster.Status)) string {
 	t.Helper()
 	n := newFakeNode()
 	n.change(change)
@@ -77,8 +77,8 @@ func TestOverviewShowsOnlyAClockOffsetThatCanMatter(t *testing.T) {
 		{offset: 1500 * ms, margin: 65 * ms, want: "1.5 s ± 65 ms"},
 		{offset: -1500 * ms, margin: 65 * ms, want: "-1.5 s ± 65 ms"},
 	} {
-		page := overviewWith(t, func(st *engine.Status) {
-			st.Members = []engine.Member{{Name: "b", ClockSkew: c.offset, ClockSkewError: c.margin}, {Name: "c"}}
+		page := overviewWith(t, func(st *cluster.Status) {
+			st.Members = []cluster.Member{{Name: "b", ClockSkew: c.offset, ClockSkewError: c.margin}, {Name: "c"}}
 		})
 		isShown := strings.Contains(page, `"Clock ahead by" class="number">`+c.want+"<")
 		if c.want != "" && !isShown || c.want == "" && strings.Contains(page, "Clock") {
@@ -88,8 +88,8 @@ func TestOverviewShowsOnlyAClockOffsetThatCanMatter(t *testing.T) {
 }
 
 func TestOverviewGivesTrafficItsUnits(t *testing.T) {
-	page := overviewWith(t, func(st *engine.Status) {
-		st.Transports = []engine.TransportStatus{
+	page := overviewWith(t, func(st *cluster.Status) {
+		st.Transports = []cluster.TransportStatus{
 			{Name: "gossip", Sent: 1161, SentBytes: 1536, Received: 1, ReceivedBytes: 90},
 		}
 	})

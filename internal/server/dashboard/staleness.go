@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"rescind/cluster"
 	"rescind/internal/base/telemetry"
-	"rescind/internal/engine"
 )
 
 const maxName = 24 // of a member in a legend
@@ -19,7 +19,7 @@ const maxName = 24 // of a member in a legend
 var peerClasses = []string{"c1", "c3", "c4", "c5", "c6"}
 
 // stalenessChart draws this node's staleness: in total, and with respect to the members that contribute most.
-func stalenessChart(now time.Time, bins []bin, st engine.Status) chart {
+func stalenessChart(now time.Time, bins []bin, st cluster.Status) chart {
 	c := chart{ID: "staleness", Title: "Staleness: how far this node may be behind"}
 	x, y := timeAxis(now), durations(floor, top)
 	c.belowTimes(x)
@@ -60,19 +60,19 @@ func showStaleness(bound time.Duration, known bool) string {
 }
 
 // stalest returns the n counted members, at most, for which this node is stalest, sorted by name.
-func stalest(members []engine.Member, n int) []engine.Member {
-	counting := slices.DeleteFunc(slices.Clone(members), func(m engine.Member) bool {
-		return m.State == engine.MemberLeft
+func stalest(members []cluster.Member, n int) []cluster.Member {
+	counting := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool {
+		return m.State == cluster.MemberLeft
 	})
-	behind := func(m engine.Member) time.Duration {
+	behind := func(m cluster.Member) time.Duration {
 		if !m.Known {
 			return math.MaxInt64
 		}
 		return m.Staleness
 	}
-	slices.SortStableFunc(counting, func(a, b engine.Member) int { return cmp.Compare(behind(b), behind(a)) })
+	slices.SortStableFunc(counting, func(a, b cluster.Member) int { return cmp.Compare(behind(b), behind(a)) })
 	counting = counting[:min(n, len(counting))]
-	slices.SortFunc(counting, func(a, b engine.Member) int {
+	slices.SortFunc(counting, func(a, b cluster.Member) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Origin, b.Origin))
 	})
 	return counting

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"rescind/cluster"
 	"rescind/internal/base/telemetry"
-	"rescind/internal/engine"
 )
 
 // percentiles lists the percentiles of the propagation delay that are drawn.
@@ -82,7 +82,7 @@ func windowChart(now time.Time, bounds []time.Duration, bins []bin) chart {
 
 // distributionChart draws which share of acknowledgements came within which
 // time: of the last minutes, and since the start.
-func distributionChart(h engine.Histogram, lately []uint64) chart {
+func distributionChart(h cluster.Histogram, lately []uint64) chart {
 	c := chart{ID: "distribution", Title: "Propagation delay, distribution"}
 	x, y := durations(left, right), axis{min: 0, max: 100, from: floor, to: top}
 	var values []float64

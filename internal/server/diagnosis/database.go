@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	"rescind/internal/engine"
+	"rescind/cluster"
 )
 
 // ofDatabaseReplica returns the problems of a node that keeps its list in a database. That database carries every
 // logout, so neither an unreachable peer nor a broken gossip path is a problem.
 func ofDatabaseReplica(v View) []Problem {
 	v, _ = v.withLivePeers()
-	v.Transports = slices.DeleteFunc(v.Transports, func(t engine.TransportStatus) bool { return t.Name == "gossip" })
+	v.Transports = slices.DeleteFunc(v.Transports, func(t cluster.TransportStatus) bool { return t.Name == "gossip" })
 	found := slices.DeleteFunc(applyRules(v), func(p Problem) bool {
 		return slices.Contains([]string{"streams-crowded-out", "member-one-way", "members-many"}, p.Name)
 	})
@@ -43,17 +43,17 @@ var databaseAdvice = map[string]advice{
 		do: "If a rotation of the cluster key is in progress, finish it. Otherwise another host is sending to this " +
 			"port: restrict it with a firewall. Do not change cluster.name, because that gives up the logouts.",
 	},
-	string(engine.ReasonStoreAway): {do: fixDatabase},
-	string(engine.ReasonStoreUnfit): {
+	string(cluster.ReasonStoreAway): {do: fixDatabase},
+	string(cluster.ReasonStoreUnfit): {
 		do: "Fix the reported cause at the database. A running replica retries by itself, so restart it only if the " +
 			"cause says so. See docs/library/database-outage.md.",
 	},
-	string(engine.ReasonStoreLost): {
+	string(cluster.ReasonStoreLost): {
 		meaning: "The running replicas still hold what the database lost.",
 		do: "Restart nothing until this finding has cleared: the running replicas write the missing records back. " +
 			"See docs/library/restore-database.md.",
 	},
-	string(engine.ReasonStrangers): {
+	string(cluster.ReasonStrangers): {
 		meaning: "The replicas skip those rows, and write back the logouts that the database then lacks.",
 		do: "Keep the replicas running. The log names the rows. Find out who else writes to rescind_log, and revoke " +
 			"that right.",

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/engine"
+	"rescind/cluster"
 )
 
 // A restart during an outage or a restore discards logouts that only the running replicas hold.
@@ -16,7 +16,7 @@ func TestNoAdviceRestartsAReplicaWhileItsDatabaseFails(t *testing.T) {
 	v.Staleness.Known = true
 	v.Staleness.Bound = time.Minute
 	v.Counters.ConsumeUndecided = 1
-	v.Reasons = []engine.Reason{{Kind: engine.ReasonStoreAway}, {Kind: engine.ReasonStoreLost}}
+	v.Reasons = []cluster.Reason{{Kind: cluster.ReasonStoreAway}, {Kind: cluster.ReasonStoreLost}}
 
 	advised := map[string]string{}
 	for _, p := range Problems(v) {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/gossip"
-	"rescind/internal/engine"
 )
 
 // Problem describes one problem of a node.
@@ -55,14 +55,14 @@ func (s Severity) String() string {
 
 // View is the input of [Problems].
 type View struct {
-	engine.Status
+	cluster.Status
 
 	// Draining reports whether the node is shutting down.
 	Draining bool
 
 	// Before holds the counters of some minutes ago, so that old events are not reported as current problems. The
 	// zero value considers everything since the node started.
-	Before engine.Counters
+	Before cluster.Counters
 
 	// Certificates are the configured files that expire. Now is the time that they are compared with.
 	Certificates []Certificate
@@ -80,7 +80,7 @@ type View struct {
 
 // StaleLimit returns the staleness above which the node with the status st, or one of its members, is reported as a
 // problem. It is [StaleAfter], or longer for replicas in memory, which may send heartbeats slowly.
-func StaleLimit(st engine.Status) time.Duration {
+func StaleLimit(st cluster.Status) time.Duration {
 	if st.InMemory {
 		return gossip.RelaxedStaleness
 	}

@@ -7,34 +7,34 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/gossip/transport"
-	"rescind/internal/engine"
 )
 
 // healthy is a node of three, with nothing wrong.
 func healthy() View {
-	return View{Status: engine.Status{
+	return View{Status: cluster.Status{
 		Name: "a", Ready: true, Uptime: time.Hour,
-		Staleness: engine.Staleness{Known: true, Bound: 300 * time.Millisecond},
+		Staleness: cluster.Staleness{Known: true, Bound: 300 * time.Millisecond},
 		Total:     10, Max: 1000,
-		Members: []engine.Member{
-			{Name: "b", State: engine.MemberAlive, Known: true, Staleness: 200 * time.Millisecond},
+		Members: []cluster.Member{
+			{Name: "b", State: cluster.MemberAlive, Known: true, Staleness: 200 * time.Millisecond},
 			{
-				Name: "c", State: engine.MemberAlive, Known: true, Staleness: 300 * time.Millisecond,
+				Name: "c", State: cluster.MemberAlive, Known: true, Staleness: 300 * time.Millisecond,
 				ClockSkew: 20 * time.Millisecond, ClockSkewError: time.Millisecond,
 			},
-			{Name: "b", State: engine.MemberLeft},
+			{Name: "b", State: cluster.MemberLeft},
 		},
 		Transports: []transport.Status{{Name: "gossip", Connected: true, Members: 2}, {Name: "nats", Connected: true}},
-		Counters: engine.Counters{
+		Counters: cluster.Counters{
 			Revoked: 5, Applied: 5, Commits: 4, Refused: 3, Healed: 2, DoubleUses: 1, Dropped: 9,
 		},
-	}, Before: engine.Counters{Refused: 3, Healed: 2, DoubleUses: 1, Dropped: 9}}
+	}, Before: cluster.Counters{Refused: 3, Healed: 2, DoubleUses: 1, Dropped: 9}}
 }
 
 func TestProblems(t *testing.T) {
 	silent := func(v *View) {
-		v.Members[1].State, v.Members[1].LastHeard, v.Members[1].Unacked = engine.MemberUnreachable, 12*time.Second, 4
+		v.Members[1].State, v.Members[1].LastHeard, v.Members[1].Unacked = cluster.MemberUnreachable, 12*time.Second, 4
 	}
 	for name, c := range map[string]struct {
 		change func(*View)
@@ -43,14 +43,14 @@ func TestProblems(t *testing.T) {
 	}{
 		"nothing":  {func(*View) {}, "", ""},
 		"draining": {func(v *View) { v.Draining = true }, "draining notice", "shutting down"},
-		"not ready": {func(v *View) { v.Ready, v.Reasons = false, says(engine.ReasonLooking, "looking for a peer") },
+		"not ready": {func(v *View) { v.Ready, v.Reasons = false, says(cluster.ReasonLooking, "looking for a peer") },
 			"not-ready critical", "not ready: looking for a peer."},
 		"no peer": {func(v *View) {
 			v.Members = nil
-			v.Staleness, v.Reasons = engine.Staleness{}, says(engine.ReasonNoPeer, "no peer reached; this and that")
+			v.Staleness, v.Reasons = cluster.Staleness{}, says(cluster.ReasonNoPeer, "no peer reached; this and that")
 		}, "staleness-unknown critical", "any peer"},
 		"a silent peer": {func(v *View) {
-			v.Staleness, v.Reasons = engine.Staleness{}, says(engine.ReasonNoPeer, "no peer reached; this and that")
+			v.Staleness, v.Reasons = cluster.Staleness{}, says(cluster.ReasonNoPeer, "no peer reached; this and that")
 		}, "staleness-unknown critical", "some members have not answered"},
 		"stale": {func(v *View) { v.Staleness.Bound = 61 * time.Second }, "stale critical",
 			"1 min 1 s behind"},
@@ -72,22 +72,22 @@ func TestProblems(t *testing.T) {
 		"clock far off": {func(v *View) { v.Members[1].ClockSkew = time.Minute }, "clock-skew critical",
 			"c is 1 min 0 s ahead of this"},
 		"own clock off": {
-			func(v *View) { v.Reasons = says(engine.ReasonClockOff, "this machine's watch is 40s off") },
+			func(v *View) { v.Reasons = says(cluster.ReasonClockOff, "this machine's watch is 40s off") },
 			"clock-off critical", "accepts no revocations",
 		},
 		"another version": {
-			func(v *View) { v.Reasons = says(engine.ReasonOtherVersion, "a node that speaks another tongue") },
+			func(v *View) { v.Reasons = says(cluster.ReasonOtherVersion, "a node that speaks another tongue") },
 			"other-version critical", "Finish the upgrade",
 		},
 		"something else": {func(v *View) { v.Reasons = says("", "a new reason") }, "reason warning",
 			"reports: a new reason."},
 		"a full stream": {func(v *View) {
-			v.Reasons = says(engine.ReasonStoreFull, "revocations are not acknowledged: the stream is full")
+			v.Reasons = says(cluster.ReasonStoreFull, "revocations are not acknowledged: the stream is full")
 		}, "store-full critical", "nats stream edit --max-bytes"},
-		"a stream that lost something": {func(v *View) { v.Reasons = says(engine.ReasonStoreLost, "it is older") },
+		"a stream that lost something": {func(v *View) { v.Reasons = says(cluster.ReasonStoreLost, "it is older") },
 			"store-lost critical", "Do not stop the nodes"},
 		"a stream without an answer": {func(v *View) {
-			v.Ready, v.Reasons = false, says(engine.ReasonStoreAway, "waiting for the stream of revocations")
+			v.Ready, v.Reasons = false, says(cluster.ReasonStoreAway, "waiting for the stream of revocations")
 		}, "not-ready critical", "the stream has a leader"},
 		"near the limit": {func(v *View) { v.Total = 800 }, "near-limit warning", "and its limit is 1000: 80 %"},
 		"full":           {func(v *View) { v.Total = 1000 }, "full-limit critical", "logouts with 503"},
@@ -159,12 +159,12 @@ func TestProblems(t *testing.T) {
 			"issuer-tokens-undated notice", "issued-at-claim"},
 		"tokens that live too long": {func(v *View) { v.Issuers = []Issuer{{Name: "app", Misdated: "access-lifetime"}} },
 			"issuer-tokens-misdated warning", "access-lifetime"},
-		"counters of a last life": {func(v *View) { v.Counters = engine.Counters{} }, "", ""},
+		"counters of a last life": {func(v *View) { v.Counters = cluster.Counters{} }, "", ""},
 		"more members than are listed": {func(v *View) {
 			v.Members = nil
 			for range maxMembers + 3 {
 				v.Members = append(v.Members,
-					engine.Member{Name: strings.Repeat("x", len(v.Members)+1), State: engine.MemberUnreachable})
+					cluster.Member{Name: strings.Repeat("x", len(v.Members)+1), State: cluster.MemberUnreachable})
 			}
 		}, strings.Repeat("member-silent warning, ", maxMembers) + "members-more warning", "3 more members"},
 	} {
@@ -192,13 +192,13 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-func says(kind engine.ReasonKind, text string) []engine.Reason {
-	return []engine.Reason{{Kind: kind, Text: text}}
+func says(kind cluster.ReasonKind, text string) []cluster.Reason {
+	return []cluster.Reason{{Kind: kind, Text: text}}
 }
 
 // TestEachReasonHasAdvice: by its kind, so that its words may change.
 func TestEachReasonHasAdvice(t *testing.T) {
-	for _, kind := range engine.ReasonKinds() {
+	for _, kind := range cluster.ReasonKinds() {
 		a, ok := reasonAdvice[kind]
 		if !ok || !a.isComplete() {
 			t.Errorf("%s: %+v", kind, a)
@@ -210,8 +210,8 @@ func TestEachReasonHasAdvice(t *testing.T) {
 			t.Errorf("%s: %+v", kind, found)
 		}
 	}
-	if len(reasonAdvice) != len(engine.ReasonKinds()) {
-		t.Errorf("advice about %d kinds; there are %d", len(reasonAdvice), len(engine.ReasonKinds()))
+	if len(reasonAdvice) != len(cluster.ReasonKinds()) {
+		t.Errorf("advice about %d kinds; there are %d", len(reasonAdvice), len(cluster.ReasonKinds()))
 	}
 }
 

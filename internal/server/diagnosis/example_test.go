@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"log/slog"
 
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/internal/server/diagnosis"
 )
 
 // This is the dashboard's verdict on a node that is shutting down.
 func ExampleProblems() {
-	node, err := engine.Drivers{}.Open(context.Background(),
-		engine.Config{Name: "api-1", Memory: &engine.Memory{}, Logger: slog.New(slog.DiscardHandler)})
+	node, err := cluster.Drivers{}.Open(context.Background(),
+		cluster.Config{Name: "api-1", Memory: &cluster.Memory{}, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"rescind/cluster"
 	"rescind/gossip/transport"
-	"rescind/internal/engine"
 )
 
 // ofReplica returns the problems of a node that keeps its list in memory. Such a node's peers come and go, it has no
@@ -16,8 +16,8 @@ func ofReplica(v View) []Problem {
 		return p.Name == "streams-crowded-out" // Every new replica is a new member.
 	})
 	for i, p := range found {
-		if p.Name == "not-ready" && engine.Has(v.Reasons, engine.ReasonNoRoom) {
-			p.Name = string(engine.ReasonNoRoom)
+		if p.Name == "not-ready" && cluster.Has(v.Reasons, cluster.ReasonNoRoom) {
+			p.Name = string(cluster.ReasonNoRoom)
 		}
 		if a, differs := replicaAdvice[p.Name]; differs {
 			found[i].Meaning, found[i].Do = cmp.Or(a.meaning, p.Meaning), a.do
@@ -38,9 +38,9 @@ func (v View) withLivePeers() (_ View, unreachable []string) {
 	v.Members = nil
 	for _, m := range all {
 		switch m.State {
-		case engine.MemberAlive:
+		case cluster.MemberAlive:
 			v.Members, alive[m.Name] = append(v.Members, m), true
-		case engine.MemberUnreachable:
+		case cluster.MemberUnreachable:
 			unreachable = append(unreachable, m.Name)
 		}
 	}
@@ -58,16 +58,16 @@ const tooManyReplicas = "Run fewer replicas, or raise cluster.max-members. A lar
 
 // replicaAdvice replaces the advice of the problems with these names. An empty meaning stays as it is.
 var replicaAdvice = map[string]advice{
-	"members-many":              {do: tooManyReplicas},
-	"turned-away":               {do: tooManyReplicas},
-	string(engine.ReasonNoRoom): {do: tooManyReplicas},
+	"members-many":               {do: tooManyReplicas},
+	"turned-away":                {do: tooManyReplicas},
+	string(cluster.ReasonNoRoom): {do: tooManyReplicas},
 	"members-same-name": {
 		meaning: "The status and the metrics cannot tell those replicas apart.",
 		do:      "Give each replica its own node.name. No action is needed if one of them has just been restarted.",
 	},
 	"stale": {do: "No action is needed if a replica was just killed: it stops counting after cluster.forget-after. " +
 		"Otherwise check the network between the replicas."},
-	string(engine.ReasonMerged): {
+	string(cluster.ReasonMerged): {
 		meaning: "Each side enforces the other's revocations, and both take the earlier start time.",
 		do: "No action is needed if both sides are replicas of one API. Otherwise give each API its own cluster " +
 			"key.",

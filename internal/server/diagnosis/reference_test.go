@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/engine"
+	"rescind/cluster"
 )
 
 var updateReference = flag.Bool("update-reference", false, "rewrite docs/reference/findings.md")
@@ -59,7 +59,7 @@ func TestRulesAndFindingsAgree(t *testing.T) {
 		t.Errorf("no rule reports the finding %s", name)
 	}
 	for name := range findings {
-		if _, clashes := reasonAdvice[engine.ReasonKind(name)]; clashes {
+		if _, clashes := reasonAdvice[cluster.ReasonKind(name)]; clashes {
 			t.Errorf("%s names both a finding and a reason", name)
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/gossip/transport"
 	"rescind/internal/base/telemetry"
-	"rescind/internal/engine"
 )
 
 func readiness(v View) []Problem {
@@ -18,7 +18,7 @@ func readiness(v View) []Problem {
 		return []Problem{finding("draining")}
 	case !v.Ready:
 		p := finding("not-ready").describe(
-			"This node is not ready: %s.", words(engine.Words(v.Reasons), "no reason was given"))
+			"This node is not ready: %s.", words(cluster.Words(v.Reasons), "no reason was given"))
 		p.Do = cmp.Or(firstAdvice(v.Reasons), p.Do)
 		return []Problem{p}
 	}
@@ -30,7 +30,7 @@ func reach(v View) []Problem {
 	switch {
 	case !v.Ready:
 		return nil // the readiness rule reports it
-	case engine.Has(v.Reasons, engine.ReasonNoMajority):
+	case cluster.Has(v.Reasons, cluster.ReasonNoMajority):
 		return nil // that reason reports it
 	case !v.Staleness.Known:
 		why := "it has not synchronised with any peer."
@@ -52,7 +52,7 @@ func reach(v View) []Problem {
 func crowd(v View) []Problem {
 	there := 0
 	for _, m := range v.Members {
-		if m.State != engine.MemberLeft {
+		if m.State != cluster.MemberLeft {
 			there++
 		}
 	}
@@ -68,7 +68,7 @@ func members(v View) (found []Problem) {
 	names := map[string]int{v.Name: 1}
 	more := 0
 	for _, m := range v.Members {
-		if m.State != engine.MemberLeft {
+		if m.State != cluster.MemberLeft {
 			names[m.Name]++
 		}
 		p, wrong := memberProblem(v, m)
@@ -93,12 +93,12 @@ func members(v View) (found []Problem) {
 	return found
 }
 
-func memberProblem(v View, m engine.Member) (Problem, bool) {
+func memberProblem(v View, m cluster.Member) (Problem, bool) {
 	switch {
 	case m.Copied:
 		return finding("identity-conflict").describe(
 			"Two processes have run from copies of the data directory of %s.", m.Name), true
-	case m.State == engine.MemberUnreachable:
+	case m.State == cluster.MemberUnreachable:
 		what := fmt.Sprintf("%s has been unreachable for %s.", m.Name, telemetry.FormatDuration(m.LastHeard))
 		if m.Unacked > 0 {
 			what += fmt.Sprintf(" It has not acknowledged %d of this node's revocations.", m.Unacked)
@@ -108,7 +108,7 @@ func memberProblem(v View, m engine.Member) (Problem, bool) {
 			p.Meaning, p.Do = silentNamedMember.meaning, silentNamedMember.do
 		}
 		return p, true
-	case m.State == engine.MemberAlive && v.Ready && v.Uptime > StaleAfter &&
+	case m.State == cluster.MemberAlive && v.Ready && v.Uptime > StaleAfter &&
 		(!m.Known || m.Staleness > StaleLimit(v.Status)):
 		bound := "but it has not acknowledged this node yet"
 		if m.Known {
@@ -123,7 +123,7 @@ func memberProblem(v View, m engine.Member) (Problem, bool) {
 func clocks(v View) (found []Problem) {
 	for _, m := range v.Members {
 		off := m.ClockSkew.Abs() - m.ClockSkewError
-		if m.State == engine.MemberLeft || off < skewAfter || len(found) == maxMembers {
+		if m.State == cluster.MemberLeft || off < skewAfter || len(found) == maxMembers {
 			continue
 		}
 		p := finding("clock-skew").describe("The clock of %s is %s %s this node's.",
@@ -180,7 +180,7 @@ func transports(v View) (found []Problem) {
 	}
 	alive := 0
 	for _, m := range v.Members {
-		if m.State == engine.MemberAlive {
+		if m.State == cluster.MemberAlive {
 			alive++
 		}
 	}

@@ -26,6 +26,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/forwardauth"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/fixtures"
@@ -52,7 +53,7 @@ type rig struct {
 func newRig(t testing.TB, options ...grpc.ServerOption) *rig {
 	t.Helper()
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
-	node, err := cluster.Open(t.Context(), cluster.Config{
+	node, err := drivers.All.Open(t.Context(), cluster.Config{
 		Name: "a", DataDir: t.TempDir(), Logger: quiet,
 		EmptyUntil: fixtures.EmptyUntil(),
 	})

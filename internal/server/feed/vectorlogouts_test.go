@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/internal/logout"
 	"rescind/token"
 )
@@ -61,7 +61,7 @@ func logoutVectors(t *testing.T, jwks []byte) (vectors []vector) {
 }
 
 // logOut logs the holder of raw out, and returns the logout's names and the records that it has added to the feed.
-func logOut(t *testing.T, node *engine.Node, v *token.Verifier, raw string) (names []revokedName, records []string) {
+func logOut(t *testing.T, node *cluster.Node, v *token.Verifier, raw string) (names []revokedName, records []string) {
 	t.Helper()
 	before, plan := readFeed(t, node), v.PlanLogout(token.OwnLogout{Tokens: []string{raw}})
 	service := logout.New(node, v, slog.New(slog.DiscardHandler))

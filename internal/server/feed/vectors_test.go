@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/follow/stream"
-	"rescind/internal/engine"
 	"rescind/internal/testing/storetest"
 	"rescind/token"
 )
@@ -153,19 +153,19 @@ func TestTokenVectors(t *testing.T) {
 }
 
 // drivers start real members whose disks store nothing. A member in memory has no feed.
-var drivers = engine.Drivers{
-	OpenDisk: func(cfg engine.Config, _ engine.StoreKeys, _ *slog.Logger) (engine.Disk, error) {
+var drivers = cluster.Drivers{
+	OpenDisk: func(cfg cluster.Config, _ cluster.StoreKeys, _ *slog.Logger) (cluster.Disk, error) {
 		return storetest.OpenBlankDisk(cfg.DataDir)
 	},
 }
 
-func openVectorNode(t *testing.T) *engine.Node {
+func openVectorNode(t *testing.T) *cluster.Node {
 	t.Helper()
 	started := time.Now()
-	node, err := drivers.Open(t.Context(), engine.Config{
+	node, err := drivers.Open(t.Context(), cluster.Config{
 		DataDir: t.TempDir(), Cluster: clusterName, Key: clusterKey, Logger: slog.New(slog.DiscardHandler),
 		EmptyUntil: vectorsNow.Time().Add(time.Hour),
-		Followers:  &engine.Followers{Listen: "127.0.0.1:0"},
+		Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},
 		Now:        func() time.Time { return vectorsNow.Time().Add(time.Since(started)) },
 	})
 	if err != nil {
@@ -176,7 +176,7 @@ func openVectorNode(t *testing.T) *engine.Node {
 }
 
 // revokeAll revokes names, and returns their records as the node's feed has them.
-func revokeAll(t *testing.T, node *engine.Node, names []revokedName) []string {
+func revokeAll(t *testing.T, node *cluster.Node, names []revokedName) []string {
 	t.Helper()
 	var digests []rescind.Digest
 	for _, name := range names {
@@ -203,7 +203,7 @@ func revokeAll(t *testing.T, node *engine.Node, names []revokedName) []string {
 	return records
 }
 
-func readFeed(t *testing.T, node *engine.Node) map[rescind.Digest]rescind.Record {
+func readFeed(t *testing.T, node *cluster.Node) map[rescind.Digest]rescind.Record {
 	t.Helper()
 	feed, _ := node.Feed()
 	reading, err := feed.Read(t.Context(), "")
@@ -226,7 +226,7 @@ func readFeed(t *testing.T, node *engine.Node) map[rescind.Digest]rescind.Record
 	}
 }
 
-func verifierOf(t *testing.T, node *engine.Node, jwks []byte, s settings) *token.Verifier {
+func verifierOf(t *testing.T, node *cluster.Node, jwks []byte, s settings) *token.Verifier {
 	t.Helper()
 	verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 		Checker: node, Now: vectorsNow.Time,
@@ -248,7 +248,7 @@ func verifierOf(t *testing.T, node *engine.Node, jwks []byte, s settings) *token
 	return verifier
 }
 
-func verdictOf(t *testing.T, node *engine.Node, jwks []byte, v vector) string {
+func verdictOf(t *testing.T, node *cluster.Node, jwks []byte, v vector) string {
 	t.Helper()
 	switch _, err := verifierOf(t, node, jwks, v.Issuer).Verify(v.Token); {
 	case err == nil:

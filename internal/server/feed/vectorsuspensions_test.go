@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/internal/protocol/recordfmt"
 )
 
@@ -26,7 +26,7 @@ func suspensionVectors(t *testing.T, jwks []byte) (vectors []vector) {
 	const day, decidedAt = 24 * time.Hour, issued - 10_000
 	suspender, reinstater, judge := frozenNode(t, decidedAt), frozenNode(t, issued), frozenNode(t, vectorsNow)
 	type step func(issuer string) error
-	suspend := func(at *engine.Node, span time.Duration) step {
+	suspend := func(at *cluster.Node, span time.Duration) step {
 		return func(issuer string) error {
 			s := rescind.Suspension{Issuer: issuer, Subject: "ada"}
 			if span != 0 {
@@ -36,7 +36,7 @@ func suspensionVectors(t *testing.T, jwks []byte) (vectors []vector) {
 			return err
 		}
 	}
-	reinstate := func(at *engine.Node) step {
+	reinstate := func(at *cluster.Node) step {
 		return func(issuer string) error {
 			_, err := at.Reinstate(t.Context(), rescind.Reinstatement{Issuer: issuer, Subject: "ada"}, rescind.AckLocal)
 			return err
@@ -70,7 +70,7 @@ func suspensionVectors(t *testing.T, jwks []byte) (vectors []vector) {
 		}
 		main, liftUnknown := recordfmt.DecisionDigests(
 			judge.Digest(rescind.Key{Scope: rescind.ScopeSub, Issuer: v.Issuer.Issuer, ID: "ada"}))
-		for _, n := range []*engine.Node{reinstater, suspender} {
+		for _, n := range []*cluster.Node{reinstater, suspender} {
 			copyRecords(t, n, judge)
 			held := readFeed(t, n)
 			for _, r := range []rescind.Record{held[main], held[liftUnknown]} {
@@ -88,11 +88,11 @@ func suspensionVectors(t *testing.T, jwks []byte) (vectors []vector) {
 	return vectors
 }
 
-func frozenNode(t *testing.T, now rescind.Millis) *engine.Node {
+func frozenNode(t *testing.T, now rescind.Millis) *cluster.Node {
 	t.Helper()
-	node, err := drivers.Open(t.Context(), engine.Config{
+	node, err := drivers.Open(t.Context(), cluster.Config{
 		DataDir: t.TempDir(), Cluster: clusterName, Key: clusterKey, Logger: slog.New(slog.DiscardHandler),
-		Followers: &engine.Followers{Listen: "127.0.0.1:0"}, Now: now.Time, EmptyUntil: now.Time().Add(time.Hour),
+		Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, Now: now.Time, EmptyUntil: now.Time().Add(time.Hour),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -101,7 +101,7 @@ func frozenNode(t *testing.T, now rescind.Millis) *engine.Node {
 	return node
 }
 
-func copyRecords(t *testing.T, from, to *engine.Node) {
+func copyRecords(t *testing.T, from, to *cluster.Node) {
 	t.Helper()
 	var backup bytes.Buffer
 	if _, err := from.Backup(t.Context(), &backup); err != nil {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/base/problem"
 	"rescind/internal/network/embedded"
 	"rescind/internal/server/httpapi"
@@ -47,7 +48,7 @@ func newCluster(t *testing.T) ([]*apitest.Rig, *netfault.Link) {
 		var node *cluster.Node
 		var err error
 		fixtures.Poll(func() bool { // A busy machine can exceed the timeout of the embedded server's start.
-			node, err = cluster.Start(cluster.Config{
+			node, err = drivers.All.Start(cluster.Config{
 				Name: fmt.Sprint("n", i), DataDir: t.TempDir(), NATS: nats, VersionWait: 100 * time.Millisecond,
 				Members: []string{"n0", "n1", "n2"}, Logger: slog.New(slog.DiscardHandler),
 				EmptyUntil: fixtures.EmptyUntil(),
@@ -166,7 +167,7 @@ func logOutUnconfirmed(t *testing.T, r *apitest.Rig, ack string) (raw string, re
 // TestWaitingRequestsAreBounded: 1,000 checks with an invented version wait, the
 // next is refused at once, and nobody else notices.
 func TestWaitingRequestsAreBounded(t *testing.T) {
-	node, err := cluster.Open(t.Context(), cluster.Config{
+	node, err := drivers.All.Open(t.Context(), cluster.Config{
 		Name: "a", DataDir: t.TempDir(), VersionWait: time.Minute, Logger: slog.New(slog.DiscardHandler),
 		EmptyUntil: fixtures.EmptyUntil(),
 	})

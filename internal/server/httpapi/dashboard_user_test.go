@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/apitest"
 	"rescind/token"
@@ -233,7 +234,7 @@ func TestTheFormsWithATokenThatADefaultRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			log := slog.New(slog.DiscardHandler)
-			node, err := cluster.Open(t.Context(), cluster.Config{DataDir: t.TempDir(), EmptyUntil: c.emptyUntil, Logger: log})
+			node, err := drivers.All.Open(t.Context(), cluster.Config{DataDir: t.TempDir(), EmptyUntil: c.emptyUntil, Logger: log})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/token"
 	"rescind/token/issuer"
@@ -24,7 +25,7 @@ func Example() {
 		return
 	}
 	defer os.RemoveAll(dir)
-	node, err := cluster.Open(ctx, cluster.Config{Name: "api-1", DataDir: dir, Logger: quiet})
+	node, err := drivers.All.Open(ctx, cluster.Config{Name: "api-1", DataDir: dir, Logger: quiet})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -13,6 +13,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/base/problem"
 	"rescind/internal/server/admin"
 	"rescind/internal/server/httpapi"
@@ -44,7 +45,7 @@ func withReplica(t *testing.T, test func(t *testing.T, restart func(...func(*clu
 			for _, change := range changes {
 				change(&cfg)
 			}
-			node := need(cluster.Open(t.Context(), cfg))
+			node := need(drivers.All.Open(t.Context(), cfg))
 			t.Cleanup(func() { node.Close() })
 			r.node = node
 			r.issuer = need(issuer.New(issuer.Config{Issuer: "https://own.example", Keys: r.keys, Checker: node, Revoker: node}))

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/revoke"
 	"rescind/internal/testing/apitest"
@@ -24,7 +25,7 @@ func TestOnARealNode(t *testing.T) {
 
 func testOnARealNode(t *testing.T) {
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
-	node, err := cluster.Open(t.Context(), cluster.Config{
+	node, err := drivers.All.Open(t.Context(), cluster.Config{
 		Name: "a", DataDir: t.TempDir(), Logger: quiet,
 		EmptyUntil: fixtures.EmptyUntil(),
 	})

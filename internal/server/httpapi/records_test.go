@@ -11,6 +11,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/oauth"
 	"rescind/internal/server/provider"
@@ -35,7 +36,7 @@ const smallList = 100
 func newRecordsRig(t *testing.T, only issuer.Only, clientRate float64) *recordsRig {
 	t.Helper()
 	quiet := slog.New(slog.DiscardHandler)
-	node := must(cluster.Open(t.Context(),
+	node := must(drivers.All.Open(t.Context(),
 		cluster.Config{
 			DataDir: t.TempDir(), Logger: quiet, MaxRevocations: smallList,
 			EmptyUntil: fixtures.EmptyUntil(),

@@ -18,8 +18,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"rescind/cluster"
+	"rescind/cluster/membermetrics"
 	"rescind/internal/base/telemetry/promtable"
-	"rescind/internal/engine/membermetrics"
 	"rescind/internal/network/admission"
 	"rescind/internal/server/access"
 	"rescind/internal/server/diagnosis"

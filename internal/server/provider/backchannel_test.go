@@ -12,6 +12,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/provider"
 	"rescind/internal/testing/apitest"
@@ -208,7 +209,7 @@ func TestBackchannelLogoutOnceInTheCluster(t *testing.T) {
 		if i > 0 {
 			g.Join = []string{nodes[0].GossipAddr()}
 		}
-		n, err := cluster.Start(cluster.Config{
+		n, err := drivers.All.Start(cluster.Config{
 			Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
 			ServeStale: true, // Two disks are an open cluster.
 			Logger:     slog.New(slog.DiscardHandler),

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/guard"
@@ -186,7 +187,7 @@ func (e entrance) checkLogout(t *testing.T, user, path, place, state string) {
 func TestLogoutEndsARefreshTokenWhereverItIsSent(t *testing.T) {
 	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
-	member := must(cluster.Open(t.Context(), cluster.Config{
+	member := must(drivers.All.Open(t.Context(), cluster.Config{
 		DataDir: t.TempDir(), Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, Logger: quiet,
 		EmptyUntil: fixtures.EmptyUntil(),
 	}))
@@ -261,7 +262,7 @@ func TestOldRefreshTokenOfTheOwnIssuerEndsNoLaterLogin(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) {
 				ctx := t.Context()
-				node := must(cluster.Open(ctx, cluster.Config{
+				node := must(drivers.All.Open(ctx, cluster.Config{
 					DataDir: dir, Logger: quiet,
 					EmptyUntil: fixtures.EmptyUntil(),
 				}))

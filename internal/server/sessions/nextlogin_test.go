@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/oauth"
 	"rescind/internal/testing/apitest"
@@ -20,7 +21,7 @@ func midSecond(t *testing.T, test func(*testing.T, *apitest.Rig)) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(300 * time.Millisecond)
-		node := must(cluster.Open(t.Context(), cluster.Config{
+		node := must(drivers.All.Open(t.Context(), cluster.Config{
 			DataDir: dir, Logger: quiet,
 			EmptyUntil: fixtures.EmptyUntil(),
 		}))

@@ -18,6 +18,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/statuslist"
@@ -335,7 +336,7 @@ func TestEveryNodePublishesTheSameList(t *testing.T) {
 		if i > 0 {
 			g.Join = []string{nodes[0].GossipAddr()}
 		}
-		n, err := cluster.Start(cluster.Config{
+		n, err := drivers.All.Start(cluster.Config{
 			Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
 			ServeStale: true, // Two disks are an open cluster.
 			Logger:     slog.New(slog.DiscardHandler),

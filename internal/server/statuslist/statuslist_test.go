@@ -6,12 +6,13 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
 func BenchmarkList(b *testing.B) {
-	node, err := cluster.Open(b.Context(),
+	node, err := drivers.All.Open(b.Context(),
 		cluster.Config{
 			Name: "a", DataDir: b.TempDir(), Logger: slog.New(slog.DiscardHandler),
 			EmptyUntil: fixtures.EmptyUntil(),

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/provider"
 	"rescind/internal/server/ssf"
@@ -28,7 +29,7 @@ func NewLogoutRig(t testing.TB) *Rig {
 // from the header.
 func NewCheckingRig(t *testing.T, header string) *Rig {
 	t.Helper()
-	node, err := cluster.Open(t.Context(),
+	node, err := drivers.All.Open(t.Context(),
 		cluster.Config{
 			Name: "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 			EmptyUntil: fixtures.EmptyUntil(),
@@ -136,7 +137,7 @@ func NewStatusListRig(t testing.TB, n interface {
 // NewSuspensionRig returns an API on a real node.
 func NewSuspensionRig(t *testing.T, change ...func(*httpapi.Config)) (*Rig, *cluster.Node) {
 	t.Helper()
-	node, err := cluster.Open(t.Context(), cluster.Config{
+	node, err := drivers.All.Open(t.Context(), cluster.Config{
 		DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		EmptyUntil: fixtures.EmptyUntil(),
 	})

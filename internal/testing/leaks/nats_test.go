@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/leaks"
 )
@@ -60,7 +61,7 @@ func TestAMalformedNATSLoginIsNotRepeated(t *testing.T) {
 		for _, start := range []string{"nats://app:", "app:", "nats://127.0.0.1:1,tls://app:"} {
 			for _, key := range [][]byte{nil, []byte(leaks.Secret("a cluster key"))} {
 				var log output
-				node, err := cluster.Start(natsNode(start+firstHalf+special+secondHalf+"@127.0.0.1:1", key, &log))
+				node, err := drivers.All.Start(natsNode(start+firstHalf+special+secondHalf+"@127.0.0.1:1", key, &log))
 				if err == nil {
 					node.Close()
 				}
@@ -97,7 +98,7 @@ func TestTheLogOfANATSConnectionHasNoPassword(t *testing.T) {
 	start := func(password string) *cluster.Node {
 		address := url.URL{Scheme: "nats", User: url.UserPassword("app", password), Host: broker.Addr().String()}
 		encoded := strings.ReplaceAll(address.String(), ",", "%2C")
-		node := must(cluster.Start(natsNode(encoded, nil, &log)))(t)
+		node := must(drivers.All.Start(natsNode(encoded, nil, &log)))(t)
 		t.Cleanup(func() { node.Close() })
 		return node
 	}

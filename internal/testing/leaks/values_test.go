@@ -17,6 +17,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/follower"
@@ -29,7 +30,6 @@ import (
 	"rescind/guard/gossipguard"
 	"rescind/guard/sessions"
 	"rescind/guard/sqlguard"
-	"rescind/internal/engine"
 	"rescind/internal/network/natsconn"
 	"rescind/internal/protocol/identity"
 	"rescind/internal/protocol/keys"
@@ -176,7 +176,7 @@ func (b *bed) nodes() []any {
 	key := b.plant("a node's cluster key")
 	digests := keys.OfDigests(key, "shop")
 	b.secrets["the key of a node's digests"] = digests[:]
-	node := must(cluster.Start(cluster.Config{
+	node := must(drivers.All.Start(cluster.Config{
 		Cluster:       "shop",
 		Key:           key,
 		TransportKeys: [][]byte{b.plant("a transport key")},
@@ -210,7 +210,7 @@ func (b *bed) nodes() []any {
 	defer api.Drain()
 	rules := must(access.New(access.Config{AdminToken: adminToken, Verifier: verifier, Logger: silent}, nil))(t)
 	return []any{
-		node, (*engine.Node)(node), new(node.Status()), verifier, api, rules,
+		node, (*cluster.Node)(node), new(node.Status()), verifier, api, rules,
 		filter.New(filter.Options{Key: digests}),
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -41,7 +42,7 @@ func start(t *testing.T, cfg cluster.Config, name string) *cluster.Node {
 	if cfg.SharedLog == nil {
 		cfg.DataDir = t.TempDir()
 	}
-	n, err := cluster.Start(cfg)
+	n, err := drivers.All.Start(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ package cluster
 
 import (
 	"rescind/gossip/transport"
-	"rescind/internal/engine"
+	"rescind/cluster"
 )
 `
 
@@ -46,7 +46,7 @@ func TestAliasesOfCluster(t *testing.T) {
 	t.Chdir(root)
 	w := &aliasWriter{t: t, positions: token.NewFileSet()}
 	source := aliasesHeader
-	for _, kind := range w.typesOf("internal/engine") {
+	for _, kind := range w.typesOf("cluster") {
 		if slices.Contains(aliasedInCluster, kind.Name) {
 			source += w.alias(kind) + w.constants(kind)
 		}

@@ -16,13 +16,12 @@ var layers = map[string][]string{
 	"gossip":                     {},
 	"token":                      {},
 	"internal":                   {},
-	"internal/engine":            {"filter", "gossip", "follow"},
+	"cluster":                    {"filter", "gossip", "follow"},
 	"internal/logout":            {"token"},
 	"internal/logout/issuertext": {"token"},
 	"internal/replica":           {"filter"},
 	"internal/wiring":            {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
 	"follow":                     {"filter"},
-	"cluster":                    {"filter", "gossip", "follow"},
 	"rescindtest":                {"filter", "token"},
 	"httpapi":                    {"filter", "gossip", "follow", "cluster", "token"},
 	"guard":                      {"token"},
@@ -46,7 +45,6 @@ var layers = map[string][]string{
 // forbidden lists dependencies that embedders of a package must not get.
 var forbidden = map[string][]string{
 	"rescind/token":                    {"google.golang.org/grpc", "github.com/nats-io", "rescind/internal/storage"},
-	"rescind/cluster":                  {"google.golang.org/grpc", "github.com/nats-io/nats-server"},
 	"rescind/internal/server/httpapi":  {"google.golang.org/grpc", "github.com/nats-io/nats-server"},
 	"rescind/internal/server/extauthz": {"rescind/cluster"},
 	"rescind/gossip":                   {"rescind/gossip/transport", "rescind/internal/storage"},
@@ -55,7 +53,7 @@ var forbidden = map[string][]string{
 	"rescind/guard/auto": {
 		"google.golang.org/grpc", "github.com/nats-io/nats-server", "github.com/spf13/cobra", "go.opentelemetry.io/otel/sdk",
 	},
-	"rescind/internal/engine": {
+	"rescind/cluster": {
 		"github.com/cockroachdb", "github.com/hashicorp", "github.com/nats-io", "github.com/prometheus", "go.yaml.in",
 	},
 	"rescind/follow": {"rescind/filter", "rescind/follow/stream"},
@@ -138,7 +136,7 @@ func TestEmbeddersLinkLittle(t *testing.T) {
 			[]string{"pebble", "rescind/cluster"}},
 		{"a replica with only a database", []string{"./guard/sqlguard"}, 11,
 			[]string{"pebble", "memberlist", "nats", "prometheus", "yaml"}}, // The application has golang-jwt already.
-		{"package sessions", []string{"./guard/sessions"}, 8, []string{"rescind/cluster", "rescind/internal/engine"}},
+		{"package sessions", []string{"./guard/sessions"}, 8, []string{"rescind/cluster", "rescind/cluster"}},
 		{"a follower", []string{"./follow/follower", "./token", "./guard"}, 12,
 			[]string{"pebble", "memberlist", "nats", "rescind/gossip"}},
 		{"a follower with metrics", []string{"./guard/followguard", "./guard/guardmetrics"}, 20,
@@ -175,7 +173,7 @@ var linkPebble = []struct {
 	packages []string
 }{
 	{"They test the data directory, or what a member does with it.", []string{
-		"internal/storage/diskstore", "internal/engine", "internal/testing/gossiptest",
+		"internal/storage/diskstore", "cluster", "internal/testing/gossiptest",
 	}},
 	{"They test the code that offers every store.", []string{
 		"cluster", "guard/auto", "internal/wiring/startup", "cmd/node", "cmd/node/internal/server",
@@ -221,7 +219,7 @@ func TestFewTestsLinkPebble(t *testing.T) {
 		}
 	}
 	for _, dir := range unlisted {
-		t.Errorf("the tests of %s link Pebble; start their members with engine.Drivers, in memory or on a "+
+		t.Errorf("the tests of %s link Pebble; start their members with cluster.Drivers, in memory or on a "+
 			"storetest.BlankDisk, or give the reason in linkPebble", dir)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 
 	"rescind/cluster"
-	"rescind/internal/engine"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/issuerrow"
 	"rescind/token"
@@ -16,22 +15,22 @@ import (
 func RecordSettings(ctx context.Context, node Node, verifier *token.Verifier, entries ...issuertext.Entry) {
 	switch n := node.(type) {
 	case *cluster.Node:
-		settings := engine.IssuerSettings{Claims: map[string]string{}}
+		settings := cluster.IssuerSettings{Claims: map[string]string{}}
 		for _, entry := range entries {
 			maps.Copy(settings.Claims, issuertext.Texts(entry.TrustedIssuer))
 			settings.Standing = entry.Standing // All entries of a node have the same.
 		}
-		engine.RecordSettings(ctx, (*engine.Node)(n), settings)
+		cluster.RecordSettings(ctx, (*cluster.Node)(n), settings)
 	case *followerAdapter:
 		n.settings.SetOwn(verifier, entries...)
 	}
 }
 
-// SettingsReader is engine.SettingsReader for a member, and returns nil for a follower.
+// SettingsReader is cluster.SettingsReader for a member, and returns nil for a follower.
 func SettingsReader(node Node) issuerrow.Reader {
 	member, isMember := node.(*cluster.Node)
 	if !isMember {
 		return nil
 	}
-	return engine.SettingsReader((*engine.Node)(member))
+	return cluster.SettingsReader((*cluster.Node)(member))
 }

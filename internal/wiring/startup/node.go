@@ -11,7 +11,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/engine/drivers"
+	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/ssf"
 	"rescind/internal/storage/durable"

@@ -12,9 +12,9 @@ import (
 	"os"
 	"time"
 
+	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/internal/base/retry"
-	"rescind/internal/engine"
-	"rescind/internal/engine/drivers"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/tokens/hooks"
 	"rescind/internal/wiring/config"
@@ -84,7 +84,7 @@ func checkDatabase(ctx context.Context, cfg *config.Config) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotCompared, err)
 	}
-	node, err := engine.Drivers{}.Open(ctx, engine.Config{
+	node, err := cluster.Drivers{}.Open(ctx, cluster.Config{
 		Cluster:        cfg.Cluster.Name,
 		Name:           "command",
 		Key:            key,

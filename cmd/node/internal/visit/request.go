@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/internal/base/problem"
-	"rescind/internal/engine"
 	"rescind/internal/logout"
 	"rescind/internal/server/access"
 	"rescind/internal/server/admin"
@@ -22,7 +22,7 @@ import (
 )
 
 func newEndpoints(
-	node *engine.Node, verifier *token.Verifier, row sqllog.Settings, warnings []string, audit *slog.Logger,
+	node *cluster.Node, verifier *token.Verifier, row sqllog.Settings, warnings []string, audit *slog.Logger,
 ) *admin.Endpoints {
 	service := logout.New(node, verifier, audit)
 	service.AwaitNextLogin = true

@@ -18,7 +18,7 @@ import (
 	"math"
 	"time"
 
-	"rescind/internal/engine"
+	"rescind/cluster"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/server/admin"
 	"rescind/internal/storage/issuerrow"
@@ -43,7 +43,7 @@ const noLimit = math.MaxInt / 128
 
 // List is a list that has been loaded from a database.
 type List struct {
-	node      *engine.Node
+	node      *cluster.Node
 	endpoints *admin.Endpoints
 }
 
@@ -60,7 +60,7 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 		return nil, err
 	}
 
-	node, err := engine.Drivers{}.Open(ctx, engine.Config{
+	node, err := cluster.Drivers{}.Open(ctx, cluster.Config{
 		Cluster:        cfg.Cluster,
 		Name:           "command",
 		Key:            key,
@@ -87,7 +87,7 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 // CloseGap ends all older tokens if the log has lost rows, and so lets replicas start again. It reports whether the log
 // had such a gap.
 func (l *List) CloseGap(ctx context.Context) (hadGap bool, err error) {
-	return engine.CloseGap(ctx, l.node)
+	return cluster.CloseGap(ctx, l.node)
 }
 
 // Close stops the node.

@@ -27,6 +27,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/drivers"
 	"rescind/cmd/node/e2e/internal/api"
 	"rescind/guard"
 	"rescind/guard/auto"
@@ -123,7 +124,7 @@ type ownNode struct {
 }
 
 func (n *ownNode) Start() (_ guard.Node, err error) {
-	n.Node, err = cluster.Open(context.Background(), n.config)
+	n.Node, err = drivers.All.Open(context.Background(), n.config)
 	return n.Node, err
 }
 

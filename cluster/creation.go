@@ -1,0 +1,179 @@
+package cluster
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/internal/base/retry"
+	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/replica"
+)
+
+// listCreator gives every list its creation record (recordfmt.Creation), and applies Config.EmptyUntil to that record.
+//
+// A new list may replace one that was lost, so it refuses the tokens from before its start time. listCreator guarantees
+// that a node with a new store is not ready before the record is stored and that time has come. Of two start times, the
+// earlier one wins. So nodes that start together need not agree on who creates the list, and a list that is written
+// back or met later gets its own start time back.
+//
+// Releases up to 0.13 write no such record. Their lists get one without a start time, so that an upgrade logs nobody
+// out.
+//
+// Only the loop calls its methods.
+type listCreator struct {
+	cfg     Config
+	replica *replica.Replica
+	log     *slog.Logger
+	stored  storedState
+
+	// write adds records to the set and to this node's stream, and returns the sequence number of the last one.
+	write func(records ...rescind.Record) (seq uint64)
+
+	isPending bool   // This node has neither found nor written the record.
+	createdAs uint64 // This is the sequence number under which this node has created a list, or 0.
+
+	isLastToWait  bool           // Only listCreator still keeps the node unready.
+	waitsUntil    time.Duration  // The wait for the start time ends by then, even if the wall clock stands still.
+	startInMemory rescind.Millis // This was the start time of the list in memory at the latest call of correct.
+}
+
+func newListCreator(l *loop, r *replica.Replica, stored storedState, log *slog.Logger) *listCreator {
+	onlyVisits := l.cfg.SQLSetup.IsVisitor && !stored.isNew
+	return &listCreator{cfg: l.cfg, replica: r, log: log, stored: stored, write: l.proposeOwn, isPending: !onlyVisits}
+}
+
+// create writes the record as soon as this node can tell what it must say. The loop calls create before each view and
+// each commit, so a data directory is never marked as complete without the record.
+func (c *listCreator) create(core *gossip.Core) {
+	if !c.isPending {
+		return
+	}
+
+	older := recordfmt.Creation{At: recordfmt.Always, Start: recordfmt.Always}
+	switch {
+	case c.replica.Creation() != recordfmt.Creation{}:
+	case c.cfg.Memory != nil:
+		count := core.Decisions()
+		if !core.Synced() || count.Provisional || count.AwaitsOlderList {
+			return
+		}
+		creation := recordfmt.Creation{At: rescind.MillisOf(c.cfg.Now()), Start: core.ListStart()}
+		if c.joinsOlderList(core.Members(steady())) {
+			creation.At = recordfmt.Always
+		}
+		c.write(c.replica.CreationRecord(creation))
+	case !c.stored.isNew:
+		c.write(c.replica.CreationRecord(older))
+	case !core.Synced() && !c.isLastToWait: // A peer may yet supply a list.
+		return
+	case c.joinsOlderList(core.Members(steady())):
+		c.write(c.replica.CreationRecord(older))
+	default:
+		c.createNew()
+	}
+	c.isPending = false
+}
+
+// joinsOlderList reports whether a node that writes no creation record serves this list, or may have served it.
+func (c *listCreator) joinsOlderList(members []gossip.Member) bool {
+	isOlder := func(m gossip.Member) bool { return m.Protocol != 0 && !m.KeepsCreation }
+	isUnknown := func(o gossip.Origin) bool {
+		return !slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Origin == o && m.KeepsCreation })
+	}
+	return slices.ContainsFunc(members, isOlder) || slices.ContainsFunc(c.stored.earlierWriters, isUnknown)
+}
+
+func (c *listCreator) createNew() {
+	now := c.cfg.Now()
+	creation := recordfmt.Creation{At: rescind.MillisOf(now), Start: startTimeAt(now)}
+	if c.isWaived(creation.Start) {
+		creation.Start = recordfmt.Always
+		c.log.Warn("started an empty revocation list that accepts tokens of any age; " + onlyForFirstDeployment)
+	} else {
+		c.log.Info("started an empty revocation list, so older tokens are refused", "start", creation.Start.Time())
+	}
+	c.createdAs = c.write(c.replica.CreationRecord(creation))
+}
+
+const onlyForFirstDeployment = "store.empty-until is only for a first deployment, and undoes logouts after the loss " +
+	"of a list"
+
+// startTimeAt rounds now up to a whole second, because iat is rounded down. An earlier start time would admit tokens
+// from before now.
+func startTimeAt(now time.Time) rescind.Millis { return (rescind.MillisOf(now) + 999) / 1000 * 1000 }
+
+func (c *listCreator) isWaived(start rescind.Millis) bool {
+	return start > recordfmt.Always && c.cfg.EmptyUntil.After(start.Time())
+}
+
+// correct moves the record's start time back, if Config.EmptyUntil asks for that. It also does so if this replica in
+// memory has copied an older list that has no record. startInMemory is 0 at a node with a store.
+func (c *listCreator) correct(startInMemory rescind.Millis) {
+	creation, before := c.replica.Creation(), c.startInMemory
+	c.startInMemory = startInMemory
+
+	switch {
+	case c.isWaived(creation.Start):
+		c.log.Warn("removed the start time of the revocation list, so tokens of any age are accepted; "+
+			onlyForFirstDeployment, "start", creation.Start.Time())
+		creation.Start = recordfmt.Always
+	case creation.Start == before && startInMemory < before:
+		creation.Start = startInMemory
+	default:
+		return
+	}
+	c.write(c.replica.CreationRecord(creation))
+}
+
+// holdsBack reports whether a starting node with a store must stay unready, although its backend is ready. A token
+// that is issued once the node is ready has to pass, also if a node with a faster clock has created the list. A start
+// time that is further ahead than clocks may differ is not awaited.
+func (c *listCreator) holdsBack(core *gossip.Core, now time.Duration) bool {
+	if c.cfg.Memory != nil {
+		return false
+	}
+	c.isLastToWait = true
+	if isUnstored := c.isPending && c.stored.isNew || core.Durable() < c.createdAs; isUnstored {
+		return true
+	}
+
+	untilStart := c.replica.Start().Time().Sub(c.cfg.Now())
+	if untilStart <= 0 || untilStart > rescind.MaxClockSkew+time.Second {
+		return false
+	}
+	if c.waitsUntil == 0 {
+		c.waitsUntil = now + untilStart + time.Second
+	}
+	return now < c.waitsUntil
+}
+
+// endOlderTokens refuses for good every token that has been issued so far, because the list has lost revocations. It
+// does so only if mayEnd, which runs on the loop's goroutine, returns nil. It returns once this node has stored that,
+// and a new token passes.
+func (n *Node) endOlderTokens(ctx context.Context, mayEnd func(*gossip.Core) error) error {
+	var start rescind.Millis
+	var records []rescind.Record
+	err := n.loop.do(ctx, func(core *gossip.Core) error {
+		if err := mayEnd(core); err != nil {
+			return err
+		}
+		start = startTimeAt(n.cfg.Now())
+		records = n.replica.StartRecords(start, n.cfg.Issuers, n.cfg.Now())
+		n.loop.proposeOwn(records...)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	// Commits are ordered, so all records are stored once this repeat is.
+	if err := n.writer.persist(ctx, time.Now(), records[0], localWrite); err != nil {
+		return err
+	}
+	retry.Pause(ctx, start.Time().Sub(n.cfg.Now()))
+	return nil
+}

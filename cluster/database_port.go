@@ -1,0 +1,83 @@
+package cluster
+
+import (
+	"errors"
+	"net"
+	"strings"
+	"syscall"
+
+	"rescind/internal/protocol/fleet"
+)
+
+// usualPort is where a replica gossips unless its settings name a port, or another process has this one.
+const usualPort = "7946"
+
+// withGossip returns drivers whose gossip finds a port by itself, and knows the fleet's size.
+func (d *databaseBackend) withGossip(drivers Drivers) Drivers {
+	open := drivers.OpenMemberlist
+	drivers.OpenMemberlist = func(e Endpoint, options MemberlistOptions) (Memberlist, error) {
+		var failure error
+		for _, attempt := range options.attempts() {
+			options.Gossip = attempt
+			list, err := open(e, options)
+			if err != nil && options.Advertise != "" && !isPortTaken(err) {
+				return nil, err // Another port does not make up for a wrong setting.
+			}
+			if err != nil {
+				failure = err
+				continue
+			}
+
+			if failure != nil { // That is harmless while all replicas share a host. Otherwise watchReplicas warns.
+				d.log.Info("gossip cannot use its usual address", "advertised", list.Advertised(), "cause", failure)
+			}
+			fleet.Attach(list, d.fleet)
+			return list, nil
+		}
+		return nil, failure
+	}
+	return drivers
+}
+
+// attempts returns the settings with which gossip tries to start, in order. A random port is for a process that starts
+// while another has the usual one, as in a restart that overlaps. Loopback is for a host that has no address to
+// advertise.
+func (g Gossip) attempts() []Gossip {
+	if g.Bind != "" {
+		return []Gossip{g}
+	}
+
+	usual := g
+	usual.Bind = ":" + usualPort
+	random := g
+	random.Bind = ":0"
+	loopback := g
+	loopback.Bind = "127.0.0.1:0"
+
+	switch {
+	case g.Advertise == "":
+		return []Gossip{usual, random, loopback}
+	case g.namesPort(): // Something forwards the advertised port to the usual one.
+		return []Gossip{usual}
+	}
+	random.Advertise = net.JoinHostPort(hostOf(g.Advertise), "0") // Port 0 stands for the port that gossip gets.
+	return []Gossip{usual, random}
+}
+
+// namesPort reports whether the settings decide the port that a replica advertises.
+func (g Gossip) namesPort() bool {
+	advertisesOwnPort := g.Advertise == "" || hasPort(g.Advertise, usualPort) || hasPort(g.Advertise, "0")
+	return g.Bind != "" || !advertisesOwnPort
+}
+
+func isPortTaken(err error) bool {
+	const onWindows = syscall.Errno(10048) // WSAEADDRINUSE
+	return errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, onWindows)
+}
+
+func hasPort(address, port string) bool { return strings.HasSuffix(address, ":"+port) }
+
+func hostOf(address string) string {
+	host, _, _ := net.SplitHostPort(address) // The callers' addresses have a port.
+	return host
+}

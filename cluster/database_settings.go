@@ -1,0 +1,69 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+
+	"rescind/internal/base/rules"
+	"rescind/internal/storage/issuerrow"
+	"rescind/internal/storage/sqllog"
+)
+
+// WithStoredKey returns c with the key that its database stores, if c has a database and no key. It waits while the
+// database is unavailable, and founds the list if there is none; see sqllog.FetchKey.
+func (c Config) WithStoredKey(ctx context.Context) (_ Config, err error) {
+	if c.SQL == nil || len(c.Key) > 0 {
+		return c, nil
+	}
+	log := cmp.Or(c.Logger, slog.Default()).With("component", "rescind")
+	c.SQLSetup, err = sqllog.FetchKey(ctx, c.SQL, cmp.Or(c.Cluster, rules.DefaultCluster), c.SQLSetup.IsUnnamed, log)
+	c.Key = c.SQLSetup.StoredKey
+	return c, err
+}
+
+// IssuerSettings say how a node names and dates tokens.
+type IssuerSettings struct {
+	Claims map[string]string // The map has the text of sqllog.Settings.Claims for each issuer.
+
+	// Standing decides which rows the node may write. The node raises it if it listens for followers, and again when a
+	// follower connects.
+	Standing issuerrow.Standing
+}
+
+// RecordSettings makes a node with a database record its settings, for standbys and for the commands that use only the
+// database. With any store, a member also sends them to its followers. A standby that verifies no tokens sends those
+// that the other members have recorded, so its owner must repeat the call to pass changes on. While the standby cannot
+// read them, it sends those that it has read last.
+func RecordSettings(ctx context.Context, n *Node, settings IssuerSettings) {
+	n.backend.recordSettings(ctx, settings)
+}
+
+// SettingsReader returns a reader of the settings in the node's database, or nil if the node has no database.
+func SettingsReader(n *Node) issuerrow.Reader {
+	reader, _ := n.backend.(issuerrow.Reader)
+	return reader
+}
+
+func (d *databaseBackend) recordSettings(ctx context.Context, settings IssuerSettings) {
+	feed := d.node.feed
+	if isStandby := len(settings.Claims) == 0 && feed.enabled(); !isStandby {
+		feed.setSettings(settings.Claims)
+	} else if recorded, err := d.ClaimsForFollowers(ctx); err == nil {
+		feed.setSettings(recorded)
+	}
+
+	own := sqllog.OwnSettings{
+		Claims:       settings.Claims,
+		Lifetime:     d.cfg.tokenSettings().Lifetime,
+		Fingerprints: d.cfg.fingerprints(),
+		Standing:     settings.Standing,
+	}
+	if own.Standing == issuerrow.Unchecked {
+		own.Claims = nil
+	} else if feed.enabled() {
+		own.Standing = max(own.Standing, issuerrow.Active)
+		own.HasFollower = func() bool { return len(feed.stats().Followers) > 0 }
+	}
+	d.SetSettings(ctx, own)
+}

@@ -1,0 +1,27 @@
+package cluster
+
+import (
+	"testing"
+
+	"rescind/internal/storage/issuerrow"
+)
+
+func TestTheSettingsOfAMemberThatListensForFollowersAreNotTentative(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		r := newDatabaseRig(t, 0)
+		RecordSettings(t.Context(), r.add(withGossip), untriedSettings("script"))
+		RecordSettings(t.Context(), r.add(followed), untriedSettings("login"))
+
+		rows := must(SettingsReader(r.nodes[0]).ReadSettings(t.Context())).Rows
+		for issuer, want := range map[string]bool{"script": true, "login": false} {
+			row, isRecorded := issuerrow.Find(rows, issuer)
+			if !isRecorded || row.IsTentative() != want {
+				t.Errorf("the row of %s is %+v, want one that is tentative: %v", issuer, row, want)
+			}
+		}
+	})
+}
+
+func untriedSettings(issuer string) IssuerSettings {
+	return IssuerSettings{Claims: map[string]string{issuer: `{}`}, Standing: issuerrow.Untried}
+}

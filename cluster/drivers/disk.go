@@ -1,0 +1,20 @@
+//go:build !rescind_nodisk
+
+package drivers
+
+import (
+	"log/slog"
+
+	"rescind/cluster"
+	"rescind/internal/storage/diskstore"
+)
+
+func openDisk(cfg cluster.Config, k cluster.StoreKeys, log *slog.Logger) (cluster.Disk, error) {
+	store, err := diskstore.Open(cfg.DataDir, diskstore.Options{
+		KeyCheck: k.Check, LegacyKeyCheck: k.LegacyCheck, Logger: log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return store, nil
+}

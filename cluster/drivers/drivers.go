@@ -1,0 +1,26 @@
+// Package drivers connects the engine to the stores that need Pebble or JetStream, and to the transports.
+package drivers
+
+import (
+	"github.com/nats-io/nats.go"
+
+	"rescind/cluster"
+	"rescind/cluster/transports"
+)
+
+// All starts a node with any store and any transport. With the build tag rescind_nodisk, it refuses a data directory.
+var All = WithNATSTemplate(nil)
+
+// WithNATSTemplate is like [All], but the node's connections to NATS copy the options of template, unless it is nil.
+// The URL in the node's settings must name the template's servers.
+func WithNATSTemplate(template *nats.Conn) cluster.Drivers {
+	streams := jetStream{template: template}
+	d := transports.Drivers(template)
+	d.OpenDisk = openDisk
+	d.OpenStream = streams.openStream
+	d.OpenBuckets = streams.openBuckets
+	return d
+}
+
+// jetStream opens the stores that NATS servers keep.
+type jetStream struct{ template *nats.Conn }

@@ -1,0 +1,8 @@
+package cluster_test
+
+import (
+	"rescind/cluster"
+	"rescind/cluster/drivers"
+)
+
+func init() { cluster.UseDrivers(drivers.WithNATSTemplate) }

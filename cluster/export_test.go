@@ -1,0 +1,49 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/nats-io/nats.go"
+)
+
+// allDrivers is drivers.All, and virtualDrivers are the same drivers with NATS clients that dial the virtual network.
+// Package drivers imports this one, so only the external test package can supply the values.
+var allDrivers, virtualDrivers Drivers
+
+// UseDrivers sets the drivers with which the tests start nodes. Its argument is drivers.WithNATSTemplate.
+func UseDrivers(withNATSTemplate func(*nats.Conn) Drivers) {
+	allDrivers = withNATSTemplate(nil)
+	virtualDrivers = withNATSTemplate(virtualNATSTemplate)
+}
+
+// testDrivers returns the real drivers. In virtual time, it replaces the transports with those of virtualnet_test.go,
+// except that a real NATS server gets the real client.
+func testDrivers() Drivers {
+	if !isVirtualTime() {
+		return allDrivers
+	}
+
+	d := virtualDrivers
+	d.OpenMemberlist, d.Listen = openVirtualGossip, listenIdly
+	d.OpenNATS = func(e Endpoint, url string, c *NATS) (NATSClient, error) {
+		if realServerAt(url) != nil {
+			return virtualDrivers.OpenNATS(e, url, c)
+		}
+		return openVirtualNATS(e, url, c)
+	}
+	return d
+}
+
+// allowOpenCluster sets ServeStale if cfg describes disks with peers but without Members, which cannot start otherwise.
+func allowOpenCluster(cfg Config) Config {
+	isOpen := cfg.hasDisk() && !cfg.isStandalone() && len(cfg.Members) == 0
+	cfg.ServeStale = cfg.ServeStale || isOpen && cfg.hasDefaultOnStale()
+	return cfg
+}
+
+func testStart(cfg Config) (*Node, error) { return testDrivers().Start(allowOpenCluster(cfg)) }
+func (c Config) testValidate() error      { return allDrivers.Validate(allowOpenCluster(c)) }
+
+func testOpen(ctx context.Context, cfg Config) (*Node, error) {
+	return testDrivers().Open(ctx, allowOpenCluster(cfg))
+}

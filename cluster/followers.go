@@ -1,0 +1,208 @@
+package cluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"log/slog"
+	"sync"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/follow"
+	"rescind/follow/stream"
+	"rescind/gossip"
+)
+
+// FollowAddr returns the address that followers connect to, or "" if Config.Followers is nil.
+func (n *Node) FollowAddr() string {
+	if !n.feed.enabled() {
+		return ""
+	}
+	return n.feed.server.Addr().String()
+}
+
+// Feed returns the feed that this node's followers read, and the tokens that allow programs to read it over HTTP
+// ([rescind/internal/server/feed]). The feed is nil if Config.Followers is nil.
+func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed.feed, n.feed.readerTokens }
+
+// followerFeed streams this node's records to its followers.
+//
+// The feed never reports to followers that they are more up to date than they are: the loop appends records first, and
+// only then publishes the stream positions and the staleness bound that include them. Without Config.Followers, the
+// feed is off and its methods do nothing. After listen has returned, all methods are safe for concurrent use.
+type followerFeed struct {
+	cfg     Config
+	state   *nodeState
+	backend backend
+	set     *filter.Set
+	limits  stream.Limits
+
+	feed         *follow.Feed
+	server       *stream.Server
+	readerTokens []string
+
+	findReachable sync.Once // The first call of reachableSince sets reachableAt.
+	reachableAt   time.Duration
+}
+
+func newFollowerFeed(n *Node) *followerFeed {
+	f := &followerFeed{cfg: n.cfg, state: n.state, backend: n.backend, set: n.set}
+	if f.cfg.Followers != nil {
+		f.limits, _ = f.cfg.Followers.Resolved() // Config.checkFollowers has already rejected invalid limits.
+		f.feed = follow.NewFeed(follow.FeedConfig{
+			Name: f.cfg.Name, Tell: f.heartbeat, Set: f.set, LegacyKey: f.set.LegacyKey, Snapshots: f.limits.Snapshots,
+		})
+	}
+	return f
+}
+
+// listen starts accepting followers.
+func (f *followerFeed) listen(d Drivers, requests followerRequests, log *slog.Logger) error {
+	l, err := d.listen(f.cfg.Followers.Listen)
+	if err != nil {
+		return fmt.Errorf("listen for followers: %w", err)
+	}
+	keys := stream.DeriveKeys(f.cfg.Key, f.cfg.Cluster)
+	f.readerTokens = keys.ReaderTokens()
+	f.server, err = stream.Serve(l, stream.ServerConfig{
+		Feed: f.feed, Keys: keys, Members: requests, Steady: steady, Wall: f.state.nowMillis,
+		Limits: f.limits, Logger: log,
+	})
+	if err != nil {
+		return fmt.Errorf("accept followers: %w", err)
+	}
+	return nil
+}
+
+func (f *followerFeed) enabled() bool { return f.feed != nil }
+
+// close sends the followers to other parents, and returns when all leases have been given back or have run out. The
+// node must end its registration only afterwards, because no logout waits for an unregistered node.
+func (f *followerFeed) close() error {
+	if !f.enabled() {
+		return nil
+	}
+	err := f.server.Close()
+	ended := make(chan struct{})
+	f.feed.Log.AfterLeases(func() { close(ended) })
+	<-ended
+	if err != nil {
+		return fmt.Errorf("redirect followers: %w", err)
+	}
+	return nil
+}
+
+// enforced returns a channel that is closed when every follower with a lease has the records that the feed has now, or
+// that lease has run out. The feed must offer leases.
+func (f *followerFeed) enforced() <-chan struct{} {
+	done := make(chan struct{})
+	f.feed.Log.AfterAcks(func() { close(done) })
+	return done
+}
+
+// reachableSince returns since when followers can reach this node, which became ready at readyAt. A balancer sends
+// nothing here before its next probe. So the node counts from its first follower or its first logout, which is the
+// first call, unless that comes later than routedWithin.
+func (f *followerFeed) reachableSince(readyAt time.Duration) time.Duration {
+	f.findReachable.Do(func() {
+		now := steady()
+		f.reachableAt = readyAt
+		if now-readyAt >= routedWithin {
+			return
+		}
+
+		var longest time.Duration
+		for _, follower := range f.server.Stats().Followers {
+			longest = max(longest, follower.Since)
+		}
+		f.reachableAt = max(readyAt, now-longest)
+	})
+	return f.reachableAt
+}
+
+func (f *followerFeed) stats() *FollowStats {
+	if !f.enabled() {
+		return nil
+	}
+	stats := f.server.Stats()
+	return &stats
+}
+
+// outdatedReaders describes the followers and feed readers that are too old to enforce suspensions.
+func (f *followerFeed) outdatedReaders() []string {
+	if !f.enabled() {
+		return nil
+	}
+	return f.feed.Outdated(time.Now())
+}
+
+// append sends records to the followers. The records must already be in the set. Callers also pass records that the set
+// held before, because being in the set does not prove that a record has been sent to the followers.
+func (f *followerFeed) append(records ...rescind.Record) {
+	if f.enabled() {
+		f.feed.Append(records...)
+	}
+}
+
+// setSettings sends the recorded settings of each issuer to the followers that ask for leases.
+func (f *followerFeed) setSettings(claims map[string]string) {
+	if f.enabled() {
+		text, _ := json.Marshal(claims) // A map of strings always has a JSON form.
+		f.feed.Log.SetSettings(string(text))
+	}
+}
+
+// publish reports the feed's position in each member's stream to the followers. The parameters held and gapless are the
+// results of the backend's method positions. Only the loop calls it.
+func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *view) {
+	if f.enabled() && v.synced {
+		f.feed.Publish(held, gapless)
+	}
+}
+
+// describe reports the cluster's identity and limits, which followers adopt. Only the loop calls it.
+func (f *followerFeed) describe(v *view) {
+	if !f.enabled() || !v.synced {
+		return
+	}
+
+	c := follow.Cluster{
+		ID: v.clusterID, Traits: []uint64{f.backend.Identity().Origin}, Reachable: 1,
+		MaxLifetime:    f.cfg.MaxLifetime,
+		MaxRevocations: uint64(f.state.currentPolicy().MaxRevocations), // #nosec G115 -- positive
+	}
+	if v.clusterID != "" {
+		c.Traits = append(c.Traits, hashOf(v.clusterID))
+	}
+	f.backend.describeCluster(&c)
+	for _, m := range v.members {
+		if stateOf(m) == MemberAlive {
+			c.Reachable++
+		}
+	}
+	f.feed.Describe(c)
+}
+
+// hashOf returns the 64-bit FNV-1a hash of s.
+func hashOf(s string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(s))
+	return h.Sum64()
+}
+
+// heartbeat returns this node's staleness bound, expiry time and member list for the next heartbeat to its followers.
+func (f *followerFeed) heartbeat() (report follow.Told) {
+	lag := f.state.lagAt(steady())
+	report.Known, report.Bound = lag.IsKnown && f.backend.answersChecks(), lag.Bound
+	outOfTouch := max(lag.OutOfTouch-f.backend.followersGrace(), 0)
+	report.Excused = max(lag.Bound-outOfTouch, 0)
+	if at, trusted := f.state.expiryTime(); trusted {
+		report.Lapsing = at
+	}
+	report.Members, report.Kind = f.backend.memberList()
+	report.Counters = true // Followers of release 0.13 keep counters only if they are told so.
+	report.LogoutsOnly = f.limits.LogoutsOnly
+	return report
+}

@@ -1,0 +1,461 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/internal/base/telemetry"
+	"rescind/internal/network/delivery"
+	"rescind/internal/network/seal"
+	"rescind/internal/protocol/recordfmt"
+)
+
+// messageTransport carries opaque messages between nodes. It may lose, duplicate or reorder them. Sending never
+// blocks.
+type messageTransport interface {
+	Name() string
+	Broadcast(msg []byte)
+	Send(to delivery.Node, msg []byte) bool
+
+	// Limit returns the maximum size in bytes of a message to the given node. If the parameter to is 0, Limit returns
+	// the maximum size of a broadcast. The result is 0 if the transport currently has no route.
+	Limit(to delivery.Node) int
+
+	Status() delivery.Status
+	Close(ctx context.Context) error
+}
+
+// network sends and receives the core's messages over memberlist and NATS.
+//
+// It guarantees that every outgoing message is encrypted, and that an incoming message reaches the inbox only if it is
+// authentic and has not arrived before. Sending and receiving never block. A message that does not fit into the inbox
+// is dropped, and the protocol repairs the loss. After network.open has returned, all methods are safe for concurrent
+// use.
+type network struct {
+	cfg      Config
+	admit    admitFunc
+	apply    func([]rescind.Record) (changed int) // apply merges received records into the set.
+	stepNow  func(gossip.Message) bool            // stepNow offers a message to the loop, bypassing the inbox.
+	counters *counters
+	log      *slog.Logger
+
+	self       gossip.Origin
+	isNATSOpen atomic.Bool // The field nats is set. Messages can arrive before that.
+
+	keysMu sync.Mutex // This mutex serialises changes of the transport keys.
+	sealer *seal.Ring
+	guard  seal.Guard // The guard rejects duplicates and replays.
+
+	transports []messageTransport
+	// These two transports are also in the slice above. Each is nil if it is off.
+	memberlist Memberlist
+	nats       NATSClient
+	rotation   atomic.Uint64 // A round-robin counter that picks the transport for large messages.
+	ackRoutes  ackRoutes
+
+	inbox   *inbox
+	changed chan struct{} // This channel tells the event loop that a transport has gained or lost a connection.
+
+	lastOtherVersion atomic.Int64 // Monotonic time of the last message in an unknown protocol version, or 0.
+	lastForeignKey   atomic.Int64 // Unix nanoseconds of the last message encrypted with another key, or 0.
+}
+
+// packet is a received message that is not decoded yet.
+type packet struct {
+	via           string // This is the name of the transport, and path is its number.
+	path          int
+	sealed, plain []byte
+	err           error // This error says why the message could not be decrypted.
+}
+
+// admitFunc decodes a packet, and reports whether the node may use its message.
+type admitFunc func(packet) (_ gossip.Message, isAdmitted bool)
+
+func newNetwork(cfg Config, c *counters, log *slog.Logger) *network {
+	return &network{
+		cfg: cfg, counters: c, log: log,
+		inbox: newInbox(), changed: make(chan struct{}, 1),
+	}
+}
+
+// open starts the configured transports. After an error, the caller must call close.
+func (n *network) open(d Drivers, self delivery.Node, natsURL string) (err error) {
+	n.self = gossip.Origin(self)
+	if n.sealer, err = seal.NewRing(n.cfg.Cluster, sealKeys(n.cfg.transportKeys())); err != nil {
+		return fmt.Errorf("prepare the encryption of cluster messages: %w", err)
+	}
+	endpoint := Endpoint{
+		Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: self,
+		Handler: n.receive, OnChange: func() { signal(n.changed) }, Logger: n.log,
+	}
+	if g := n.cfg.Gossip; g != nil {
+		options := MemberlistOptions{Gossip: *g}
+		if len(n.cfg.Key) > 0 {
+			options.Keys = memberlistKeys(n.cfg.transportKeys())
+		}
+		if n.memberlist, err = d.OpenMemberlist(endpoint, options); err != nil {
+			return fmt.Errorf("start gossip: %w", err)
+		}
+		n.transports = append(n.transports, n.memberlist)
+	}
+	if c := n.cfg.NATS; c != nil {
+		if n.nats, err = d.OpenNATS(endpoint, natsURL, c); err != nil {
+			return fmt.Errorf("start NATS: %w", err)
+		}
+		n.transports = append(n.transports, n.nats)
+		n.isNATSOpen.Store(true)
+	}
+	return nil
+}
+
+func (n *network) close(ctx context.Context) error {
+	var errs []error
+	for _, t := range n.transports {
+		if err := t.Close(ctx); err != nil {
+			errs = append(errs, fmt.Errorf("close %s: %w", t.Name(), err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// setKeys replaces the transport keys. The first key encrypts, and all keys decrypt.
+func (n *network) setKeys(keys [][]byte) error {
+	n.keysMu.Lock()
+	defer n.keysMu.Unlock()
+	if n.memberlist != nil {
+		if err := n.memberlist.SetKeys(memberlistKeys(keys)); err != nil {
+			return err
+		}
+	}
+	return n.sealer.Set(sealKeys(keys))
+}
+
+// plaintexts is a pool of empty buffers for unencrypted messages.
+var plaintexts = sync.Pool{New: func() any { return new([]byte) }}
+
+// smallMessage is the largest message, in bytes, that fits into one datagram.
+const smallMessage = 1200
+
+// send encrypts a message and gives it to the transports. Broadcasts and small messages go over all transports, and the
+// receiver uses the first copy that arrives. A large message, which is always the answer to a request, goes over only
+// one transport. The transports take turns with large messages, so that a retry uses another route.
+//
+// Some small messages skip a transport; standby.go describes which. A broadcast that fits into a datagram goes over the
+// transport only, unless that is nil.
+func (n *network) send(out gossip.Outgoing, only messageTransport) {
+	buffer := plaintexts.Get().(*[]byte)
+	defer plaintexts.Put(buffer)
+	plain := out.Message.Append(*buffer)
+	*buffer = plain[:0]
+	n.sendEncoded(out, plain, only)
+}
+
+// sendEncoded is like send, for a message whose encoding is plain. It reads only the type of the message's body.
+func (n *network) sendEncoded(out gossip.Outgoing, plain []byte, only messageTransport) {
+	n.counters.countSent(out.Message.Body, len(plain))
+	if len(n.transports) == 0 {
+		return
+	}
+	sealed := n.sealer.Seal(plain)
+	if _, ok := out.Message.Body.(*gossip.Batch); ok {
+		telemetry.MarkStage(n.cfg.Name, telemetry.Encrypted)
+	}
+	_, isAck := out.Message.Body.(*gossip.Ack)
+	switch to := delivery.Node(out.To); {
+	case out.Gossip: // The members pass the message on to each other, which only memberlist can do.
+		if n.memberlist != nil {
+			n.memberlist.Gossip(sealed, to)
+		}
+	case only != nil && len(sealed) <= smallMessage:
+		only.Broadcast(sealed)
+	case to == 0: // The message is for all members.
+		for _, t := range n.transports {
+			t.Broadcast(sealed)
+		}
+	case isAck && n.hasBoth():
+		n.sendAck(out.To, sealed)
+	case len(sealed) <= smallMessage:
+		for _, t := range n.transports {
+			t.Send(to, sealed)
+		}
+	default:
+		first := int(n.rotation.Add(1))
+		for i := range n.transports {
+			if n.transports[(first+i)%len(n.transports)].Send(to, sealed) {
+				return
+			}
+		}
+	}
+}
+
+// sendAck sends an acknowledgement at a node with both transports. Memberlist alone carries it while the peer's batches
+// arrive only straight from that peer over memberlist. n.ackRoutes then withholds the copy for NATS.
+func (n *network) sendAck(to gossip.Origin, sealed []byte) {
+	isSent := n.memberlist.Send(delivery.Node(to), sealed)
+	if isSent && n.ackRoutes.withhold(to, sealed) {
+		return
+	}
+	n.nats.Send(delivery.Node(to), sealed)
+}
+
+// sendWithheld sends the copy of an acknowledgement that sendAck has withheld, unless it is nil. n.ackRoutes releases
+// that copy when the peer's batch also arrives another way, because memberlist may work in only one direction.
+func (n *network) sendWithheld(to gossip.Origin, ack []byte) {
+	if ack != nil {
+		n.nats.Send(delivery.Node(to), ack)
+	}
+}
+
+// receive handles an encrypted message. The parameter via is the name of the transport that delivered the message.
+// receive does not retain the message's bytes after it returns.
+func (n *network) receive(via string, sealed []byte) {
+	telemetry.MarkStage(n.cfg.Name, telemetry.Arrived)
+	path := pathOf(via)
+	if err := n.guard.Seen(path, sealed); err != nil {
+		n.countDuplicate(err) // Rejecting a duplicate this early saves decrypting it.
+		if path == natsPath {
+			n.sendWithheld(n.ackRoutes.noteCopy(sealed))
+		}
+		return
+	}
+	buffer := plaintexts.Get().(*[]byte)
+	defer plaintexts.Put(buffer)
+	*buffer = slices.Grow(*buffer, len(sealed))
+	plain, err := n.sealer.AppendOpen(*buffer, sealed)
+	m, isAdmitted := n.admit(packet{via: via, path: path, sealed: sealed, plain: plain, err: err})
+	if !isAdmitted {
+		return
+	}
+
+	b, isBatch := m.Body.(*gossip.Batch)
+	if isBatch { // This precedes Admit, so that a copy which Seen rejects always finds the batch.
+		isDirect := via == "gossip" // Neither NATS nor another member has passed the batch on.
+		n.sendWithheld(m.From, n.ackRoutes.noteBatch(m.From, sealed, isDirect))
+	}
+	apart := time.Duration(rescind.MillisOf(n.cfg.Now())-m.Clock) * time.Millisecond
+	if err := n.guard.Admit(path, sealed, apart.Abs() <= rescind.MaxClockSkew); err != nil {
+		n.countDuplicate(err)
+		return
+	}
+	// Merge new records into the set now, without waiting for the loop. The loop later merges the same records again,
+	// which is harmless because merging is idempotent.
+	if isBatch {
+		telemetry.MarkStage(n.cfg.Name, telemetry.Opened)
+		n.counters.countFirstDelivery(via, n.apply(b.Records))
+		telemetry.MarkStage(n.cfg.Name, telemetry.Applied)
+	}
+	canWait := gossip.CanWait(m, n.self)
+	if !canWait && n.stepNow(m) {
+		return
+	}
+	if !n.inbox.put(arrival{Message: m, bytes: int64(len(plain))}, canWait) {
+		n.counters.Dropped.Add(1)
+	}
+}
+
+// decode is the admitFunc that admits every holder of the cluster key.
+func (n *network) decode(p packet) (_ gossip.Message, isAdmitted bool) {
+	if p.err != nil {
+		// Gossip can outlast the rotation of its key. Memberlist has authenticated the member that passed it on.
+		if p.via != delivery.ViaEpidemic {
+			n.handleUndecryptable(p.err)
+		}
+		return gossip.Message{}, false
+	}
+
+	m, err := gossip.Decode(p.plain)
+	if err != nil {
+		n.handleUndecodable(err)
+	}
+	return m, err == nil
+}
+
+const cureKey = "give all replicas of one application the same RESCIND_CLUSTER_NAME and RESCIND_CLUSTER_KEY, and " +
+	"give each application and environment its own name and key"
+
+// handleUndecryptable counts and logs a message that could not be decrypted.
+func (n *network) handleUndecryptable(err error) {
+	if errors.Is(err, seal.ErrForged) {
+		n.lastForeignKey.Store(time.Now().UnixNano())
+	}
+	n.countRefused("a message that is not encrypted with this cluster's key; "+cureKey, err)
+}
+
+// The replay guard identifies the transports by these numbers.
+const (
+	gossipPath = iota
+	natsPath
+)
+
+func pathOf(via string) int {
+	if via == "gossip" || via == delivery.ViaEpidemic {
+		return gossipPath
+	}
+	return natsPath
+}
+
+// handleUndecodable counts and logs a message that decrypted correctly but could not be decoded. err is the error from
+// gossip.Decode.
+func (n *network) handleUndecodable(err error) {
+	switch {
+	case errors.Is(err, gossip.ErrNextVersion):
+		if c := n.counters.nextVersion.Add(1); telemetry.ShouldLog(c) {
+			n.log.Info("ignored a message from an upgraded node; that node will switch to this node's protocol version "+
+				"once it hears from this node", "so_far", c)
+		}
+	case errors.Is(err, gossip.ErrVersion):
+		n.counters.OtherVersion.Add(1)
+		n.lastOtherVersion.Store(int64(steady()))
+		n.countRefused("a node with another protocol version; upgrade the older nodes", err)
+	case errors.Is(err, gossip.ErrUnsigned):
+		if c := n.counters.Unsigned.Add(1); telemetry.ShouldLog(c) {
+			n.log.Warn("ignored a message that its claimed sender did not sign: a holder of the cluster key is "+
+				"impersonating a member", "so_far", c)
+		}
+	default:
+		n.counters.Malformed.Add(1)
+		n.log.Debug("ignored a malformed message", "error", err)
+	}
+}
+
+// countDuplicate counts a message that this node has already received. It is normal for a message to arrive once over
+// each transport. If it arrives twice over the same transport, then someone is replaying messages, or the network is
+// duplicating datagrams.
+func (n *network) countDuplicate(err error) {
+	if errors.Is(err, seal.ErrDuplicate) {
+		n.counters.Duplicates.Add(1)
+		return
+	}
+	if c := n.counters.Replayed.Add(1); telemetry.ShouldLog(c) {
+		n.log.Warn("ignored a duplicate message: it was replayed, or the network duplicated it", "so_far", c)
+	}
+}
+
+func (n *network) countRefused(what string, err error) {
+	if c := n.counters.Refused.Add(1); telemetry.ShouldLog(c) {
+		n.log.Warn("ignored "+what, "error", err, "so_far", c)
+	}
+}
+
+// messageOverhead is the space in a message that records cannot use: the encryption overhead, the header, and a few
+// version vector entries, each of which says how far the sender has received one node's records.
+const messageOverhead = seal.Overhead + 128
+
+// maxRecordsTo returns how many records fit into one message to a member, or 0 if no transport knows a limit.
+func (n *network) maxRecordsTo(to delivery.Node) int {
+	limit := 0
+	for _, t := range n.transports {
+		limit = max(limit, t.Limit(to))
+	}
+	if limit == 0 {
+		return 0
+	}
+	return max(1, (limit-messageOverhead)/recordfmt.Size)
+}
+
+// seedsTried reports whether the gossip transport has tried to contact the addresses in Gossip.Join (the seeds). It is
+// true if gossip is off.
+func (n *network) seedsTried() bool { return n.memberlist == nil || n.memberlist.SeedsTried() }
+
+// foreignKeyFor is how long this node assumes that a peer with a different cluster key is still running, after that
+// peer's last message. A running peer makes contact every few seconds.
+const foreignKeyFor = time.Minute
+
+// survey reports what the transports know about other nodes. The first result is true if they found no other node, not
+// even one with another protocol version. The second result is true if a node with a different cluster key has made
+// contact recently.
+func (n *network) survey() (alone, foreignKey bool) {
+	alone = n.lastOtherVersion.Load() == 0
+	lastForeign := time.Unix(0, n.lastForeignKey.Load())
+	for _, t := range n.transports {
+		s := t.Status()
+		alone = alone && s.Alone
+		if s.ForeignAt.After(lastForeign) {
+			lastForeign = s.ForeignAt
+		}
+	}
+	return alone, time.Since(lastForeign) < foreignKeyFor
+}
+
+// warnings returns the problems that keep this node from communicating with other nodes.
+func (n *network) warnings(now time.Duration) (reasons []Reason) {
+	if last := time.Duration(n.lastOtherVersion.Load()); last > 0 && now-last < time.Minute {
+		reasons = append(reasons, because(ReasonOtherVersion, "another node's protocol is two or more versions apart "+
+			"from this node's; the two ignore each other until the older node is upgraded"))
+	}
+	var down []string
+	for _, t := range n.transports {
+		s := t.Status()
+		if s.Unreached != "" {
+			reasons = append(reasons, Reason{ReasonUnreachable, s.Unreached})
+		}
+		if why := cmp.Or(s.Refusal, s.LastError); !s.Connected && why != "" {
+			down = append(down, s.Name+": "+why)
+		}
+	}
+	if len(down) > 0 && len(down) == len(n.transports) {
+		reasons = append(reasons, because(ReasonNoTransport, "no transport is connected (%s)", strings.Join(down, "; ")))
+	}
+	return reasons
+}
+
+// statuses returns the status of each transport.
+func (n *network) statuses() (all []TransportStatus) {
+	for _, t := range n.transports {
+		s := t.Status()
+		if t == n.memberlist {
+			s.Paths = n.memberlist.Paths()
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// embeddedNATS is the NATS server that runs inside the node's process. The zero value means that there is none.
+type embeddedNATS struct {
+	url  string
+	stop func()
+}
+
+// startEmbeddedNATS starts the server that Config.NATS.Embed describes, if there is one.
+func startEmbeddedNATS(cfg Config, log *slog.Logger) (embeddedNATS, error) {
+	if cfg.NATS == nil || cfg.NATS.Embed == nil {
+		return embeddedNATS{}, nil
+	}
+	var storeDir string
+	if cfg.usesJetStream() {
+		// JetStream keeps all its data here, including the stream of Config.SharedLog. The name "one-time" is too
+		// narrow, but must stay because existing installations have their data under it.
+		storeDir = filepath.Join(cfg.DataDir, "one-time")
+	}
+	url, stop, err := cfg.NATS.Embed.Start(storeDir, len(cfg.Key) > 0, log)
+	if err != nil {
+		return embeddedNATS{}, fmt.Errorf("start the embedded NATS server: %w", err)
+	}
+	return embeddedNATS{url: url, stop: stop}, nil
+}
+
+// clientURL returns the URL that the node's NATS clients connect to: the configured URL, or else the embedded server's.
+func (e embeddedNATS) clientURL(cfg Config) string {
+	if cfg.NATS == nil {
+		return ""
+	}
+	return cmp.Or(cfg.NATS.URL, e.url)
+}
+
+func (e embeddedNATS) close() {
+	if e.stop != nil {
+		e.stop()
+	}
+}

@@ -1,0 +1,280 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+)
+
+// lifecycle tracks whether a node is starting, ready, closing, closed or failed.
+//
+// The states closed and failed are final. The node never becomes ready again after either. If a node both fails and is
+// closed, Status and Node.Alive report whichever happened first. Only the event loop calls markReady.
+// All other methods are safe for concurrent use.
+type lifecycle struct {
+	log *slog.Logger
+
+	ready      atomic.Bool
+	firstReady chan struct{} // This channel is closed when the node first becomes ready.
+	readyAt    time.Duration // The node first became ready at this time. It is set before firstReady is closed.
+	closing    atomic.Bool   // Shutdown has begun, so the node refuses new work.
+	stopped    chan struct{} // This channel is closed once the event loop has stopped taking work.
+
+	// The context alive is cancelled when the node is closed or fails, and its cause says which. From then on, Check
+	// never returns Valid.
+	alive context.Context
+	end   context.CancelCauseFunc
+
+	failOnce sync.Once
+	failed   chan struct{}
+	failure  error // The error that made the node fail. It is set before the channel failed is closed.
+}
+
+func newLifecycle(log *slog.Logger) *lifecycle {
+	l := &lifecycle{log: log, firstReady: make(chan struct{}), stopped: make(chan struct{}), failed: make(chan struct{})}
+	l.alive, l.end = context.WithCancelCause(context.Background())
+	return l
+}
+
+func (l *lifecycle) isReady() bool   { return l.ready.Load() }
+func (l *lifecycle) isClosing() bool { return l.closing.Load() }
+func (l *lifecycle) beginClosing()   { l.closing.Store(true) }
+func (l *lifecycle) markStopped()    { close(l.stopped) }
+
+// hasBeenReady reports whether the node has been ready at any time since it started.
+func (l *lifecycle) hasBeenReady() bool { return isClosed(l.firstReady) }
+
+// markReady makes the node ready unless it is closed or has failed, and reports whether that was a change.
+func (l *lifecycle) markReady() bool {
+	if l.ready.Load() || l.alive.Err() != nil {
+		return false
+	}
+	l.ready.Store(true)
+	if l.alive.Err() != nil { // The node was closed or failed concurrently, so it must stay unready.
+		l.ready.Store(false)
+		return false
+	}
+	if !l.hasBeenReady() {
+		l.readyAt = steady()
+		close(l.firstReady)
+	}
+	return true
+}
+
+// fail puts the node into the failed state. Only the first call has an effect.
+func (l *lifecycle) fail(err error) {
+	l.failOnce.Do(func() {
+		l.log.Error("the node has failed and accepts no more revocations", "error", err)
+		l.failure = err
+		close(l.failed)
+		l.terminate(err)
+	})
+}
+
+// terminate cancels the context l.alive and makes the node permanently unready.
+func (l *lifecycle) terminate(cause error) {
+	l.end(cause)
+	// Clear l.ready only after cancelling the context. Otherwise a concurrent markReady could set it again.
+	l.ready.Store(false)
+}
+
+// err returns the error that made the node fail, or nil.
+func (l *lifecycle) err() error {
+	if isClosed(l.failed) {
+		return l.failure
+	}
+	return nil
+}
+
+// unavailable returns the error for requests to a failed node. It wraps rescind.ErrUnavailable, which tells callers
+// to try another node.
+func (l *lifecycle) unavailable() error {
+	return fmt.Errorf("%w: %w", rescind.ErrUnavailable, l.err())
+}
+
+// endReasons returns the reason that Status shows for a closed or failed node, or nil while the node runs.
+func (l *lifecycle) endReasons() []Reason {
+	cause := context.Cause(l.alive)
+	switch {
+	case cause == nil:
+		return nil
+	case errors.Is(cause, rescind.ErrClosed):
+		return []Reason{{ReasonClosed, cause.Error()}}
+	}
+	return []Reason{{ReasonFailed, cause.Error()}}
+}
+
+// view is a snapshot of the protocol's state. The event loop publishes views so that other goroutines never touch the
+// gossip.Core, which is not safe for concurrent use. A published view is immutable. All its times, except expiryTime,
+// are on the monotonic clock.
+type view struct {
+	at        time.Duration // The time at which the view was made.
+	wallAhead time.Duration // The wall clock minus the monotonic clock at the core's last tick.
+
+	clusterID string
+	members   []gossip.Member
+	durable   uint64 // This node's own records are stored up to this sequence number.
+	reasons   []Reason
+
+	synced        bool          // The node has caught up with the cluster, or has no peers to catch up with.
+	asOf          time.Duration // The set holds every record that the members had acknowledged by this time.
+	asOfKnown     bool          // If false, asOf is meaningless and the node has no staleness bound.
+	lastKnownAsOf time.Duration // This is asOf in the latest view that had a bound, or 0.
+	lastEcho      time.Duration // The last time at which a peer is known to have received this node's heartbeat.
+	metPeer       bool          // A message from another member has arrived since the node started.
+	counted       bool          // The peers know that this node is running, so they will notice if they lack its records.
+
+	listStart       rescind.Millis // The start time of the list; see Node.ListStart.
+	awaitsOlderList bool           // A list with an earlier start time may still appear.
+
+	// A backend sets these fields in its method observe, and only that backend reads them.
+	quorum       *gossip.Quorum    // This is the quorum state of Config.Members.
+	count        *gossip.Decisions // This follows from the count of the running replicas in memory.
+	rollCall     rollCallResult    // This says whether the database is down for every replica.
+	streamReadAt time.Duration     // The node has read all that JetStream had acknowledged by this time.
+
+	clockOff      bool           // This machine's wall clock differs too much from the clocks of most members.
+	expiryTime    rescind.Millis // The current time for the purpose of expiring records.
+	expiryTrusted bool           // expiryTime is reliable enough to delete expired records.
+	clockTrials   gossip.ClockTrials
+
+	stats coreStats
+}
+
+// confirmsLike reports whether a waiting call of Revoke needs the same acknowledgements in the views v and w.
+func (v *view) confirmsLike(w *view) bool {
+	return v.metPeer == w.metPeer && v.counted == w.counted && v.count == w.count
+}
+
+// nodeState holds the latest snapshot of the protocol's state (a view) and the current Policy. From these it determines
+// whether the node may answer checks, how stale the node is, and whether the node may accept a revocation.
+//
+// All methods are safe for concurrent use and lock-free, so Check can call them. The loop is the only writer of the
+// view.
+type nodeState struct {
+	life         *lifecycle
+	backend      backend
+	hasPeers     bool             // The node has a transport.
+	expectsPeers bool             // The configuration names seeds or a NATS server, so other members probably exist.
+	now          func() time.Time // The wall clock.
+
+	policy atomic.Pointer[Policy] // The pointer is never nil.
+	view   atomic.Pointer[view]   // The pointer is nil until the storage is loaded.
+	// A copy of view.clockOff, so that Check need not load the view and test it for nil.
+	clockOff atomic.Bool
+}
+
+func newNodeState(cfg Config, life *lifecycle) *nodeState {
+	s := &nodeState{life: life, hasPeers: !cfg.isStandalone(), expectsPeers: cfg.expectsPeers(), now: cfg.Now}
+	s.setPolicy(cfg.policy())
+	return s
+}
+
+func (s *nodeState) currentPolicy() *Policy    { return s.policy.Load() }
+func (s *nodeState) setPolicy(p *Policy)       { s.policy.Store(p) }
+func (s *nodeState) isReady() bool             { return s.life.isReady() }
+func (s *nodeState) nowMillis() rescind.Millis { return rescind.MillisOf(s.now()) }
+
+// latest returns the latest snapshot of the protocol's state, or nil while the storage is loading.
+func (s *nodeState) latest() *view { return s.view.Load() }
+
+// publish makes v the latest view, and returns the previous one.
+func (s *nodeState) publish(v *view) (previous *view) {
+	s.clockOff.Store(v.clockOff)
+	return s.view.Swap(v)
+}
+
+// members returns the other members in the latest view.
+func (s *nodeState) members() []gossip.Member {
+	if v := s.latest(); v != nil {
+		return v.members
+	}
+	return nil
+}
+
+func isListed(o gossip.Origin, members []gossip.Member) bool {
+	return slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Origin == o })
+}
+
+// isServing reports whether the node is ready, and its clock is not known to be wrong.
+func (s *nodeState) isServing() bool { return s.life.isReady() && !s.clockOff.Load() }
+
+// staleness returns how far the set may be behind the cluster. The second result is false if the node knows no upper
+// bound.
+func (s *nodeState) staleness() (bound time.Duration, known bool) { return s.stalenessAt(steady()) }
+
+// stalenessAt is like staleness, for the given time on the monotonic clock. That time may precede the latest view.
+func (s *nodeState) stalenessAt(now time.Duration) (bound time.Duration, known bool) {
+	v := s.latest()
+	if v == nil || !v.asOfKnown || s.life.alive.Err() != nil {
+		return 0, false
+	}
+	return s.backend.stalenessOf(v, now), true
+}
+
+// checkAccepting returns nil if the node may accept a new record now, and otherwise the error for the caller.
+func (s *nodeState) checkAccepting() error {
+	v := s.latest()
+	switch {
+	case s.life.isClosing():
+		return rescind.ErrClosed
+	case s.life.err() != nil:
+		return s.life.unavailable()
+	case v == nil:
+		return rescind.ErrNotReady
+	case v.clockOff: // This machine's clock is wrong, so a new record would get wrong timestamps.
+		return fmt.Errorf("%w: its clock differs from most of its peers' clocks by more than %v",
+			rescind.ErrNotReady, rescind.MaxClockSkew)
+	case s.clockJumped(v): // The clock has just jumped, and has not been compared with the peers' clocks since.
+		return fmt.Errorf("%w: its clock has just jumped", rescind.ErrNotReady)
+	case s.currentPolicy().RefuseIsolated && s.backend.isIsolated(v):
+		return rescind.ErrIsolated
+	}
+	return nil
+}
+
+// mayBeForgotten reports whether no peer has confirmed one of this node's heartbeats for ForgetAfter.
+func (s *nodeState) mayBeForgotten(v *view) bool {
+	return steady()-v.lastEcho > s.currentPolicy().ForgetAfter
+}
+
+// hasLeftForGood reports whether the member m has stopped and is not expected to return.
+func (s *nodeState) hasLeftForGood(m gossip.Member) bool { return m.Left && !s.backend.counts(m) }
+
+// ackMembers returns the members that count for the ack levels "all" and "majority", as a map from ID to name.
+func (s *nodeState) ackMembers() map[gossip.Origin]string {
+	v := s.latest()
+	if len(v.members) == 0 {
+		return nil
+	}
+	names := make(map[gossip.Origin]string, len(v.members))
+	for i, m := range v.members {
+		switch {
+		case m.Origin == 0: // This member has never been reached, so its ID is unknown. Use a placeholder.
+			names[gossip.Origin(i+1)] = m.Name
+		case s.backend.counts(m) && (m.Alive || !m.InMemory):
+			names[m.Origin] = m.Name
+		}
+	}
+	return names
+}
+
+// isAcknowledged reports whether every reachable member has acknowledged all of this node's revocations. It returns
+// false until the loop has published a view that is newer than since. An older view may lack the last revocation.
+func (s *nodeState) isAcknowledged(since time.Duration) bool {
+	v := s.latest()
+	if v == nil {
+		return true
+	}
+	return v.at > since && !slices.ContainsFunc(v.members, func(m gossip.Member) bool {
+		return stateOf(m) == MemberAlive && s.backend.counts(m) && m.Acked < v.durable
+	})
+}

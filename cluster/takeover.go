@@ -1,0 +1,236 @@
+package cluster
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"rescind/gossip"
+	"rescind/internal/base/retry"
+)
+
+// takeover keeps a starting member with a store unready while replicas in memory may hold revocations that it lacks.
+// The protocol core copies their list; see gossip.Store. On the core's behalf, takeover surveys the seeds and explains
+// the wait.
+//
+// Only the loop calls its methods, except for search.
+type takeover struct {
+	cfg     Config
+	state   *nodeState
+	network *network
+	log     *slog.Logger
+	store   gossip.Store
+	gate    startGate
+
+	searched atomic.Pointer[searchResult] // The latest result of search. It is never nil.
+
+	logAt time.Duration // When a lasting reason is logged next, or 0 if there is no reason.
+	kind  ReasonKind    // This is the kind of the latest reason.
+}
+
+// searchResult is what the search for replicas in memory has found so far.
+type searchResult struct {
+	outcome  searchOutcome
+	obstacle string // With searchBlocked, this says what may hide a replica.
+}
+
+type searchOutcome uint8
+
+const (
+	// searchPending means that it is too early to tell. Either the first survey has not ended, or a node has just
+	// answered a probe, and its first heartbeat is expected.
+	searchPending searchOutcome = iota
+
+	// searchBlocked means that a replica may be running where this node cannot reach it, such as behind a failing seed.
+	searchBlocked
+
+	// searchClear means that nothing hides a replica, or that this node has stopped waiting for an obstacle. Only a node
+	// with a used store stops waiting; seedSearch.limit says when.
+	searchClear
+)
+
+func newTakeover(n *Node) *takeover {
+	t := &takeover{cfg: n.cfg, state: n.state, network: n.network, log: n.log}
+	t.searched.Store(&searchResult{outcome: searchPending})
+	t.gate = startGate{cfg: n.cfg, set: n.set, replica: n.replica}
+	t.store = gossip.Store{
+		IsReady:       n.life.hasBeenReady,
+		StartRecords:  t.gate.startRecords,
+		StoredStart:   n.replica.StoredStart,
+		MayStartEmpty: t.mayStartEmpty,
+	}
+	return t
+}
+
+const (
+	// listenOnNATS is how long a starting member listens for the heartbeats of replicas on NATS.
+	listenOnNATS = 4 * gossip.HeartbeatEvery
+
+	logTakeoverEvery = 10 * time.Second
+)
+
+// takingStore is a backend's description of the store that would take a list over.
+type takingStore struct {
+	isNew        bool   // The store has never held the list of a cluster.
+	skipsSearch  bool   // The node need not wait for a first survey.
+	commandFlags string // A command reaches the store with these flags.
+}
+
+// configure returns the core's Config.Store, or nil if this node has no transport.
+func (t *takeover) configure(s takingStore) *gossip.Store {
+	t.store.New = s.isNew
+	if !t.state.hasPeers {
+		return nil
+	}
+	if !s.isNew {
+		t.gate.markInUse(gossip.Always)
+	}
+	t.gate.commandFlags = s.commandFlags
+	if s.skipsSearch {
+		t.searched.Store(&searchResult{outcome: searchClear})
+	}
+	return &t.store
+}
+
+// mayStartEmpty reports whether the search lets this node become ready without a running peer. Config.Bootstrap
+// overrides an obstacle, but not a pending search.
+func (t *takeover) mayStartEmpty() bool {
+	outcome := t.searched.Load().outcome
+	return outcome == searchClear || (outcome == searchBlocked && t.cfg.Bootstrap)
+}
+
+func noQuietPeers() map[gossip.Origin]string { return nil }
+
+// search surveys the seeds until the node is ready or ctx ends. It also listens on nats, unless that is nil.
+// quietPeers returns the running replicas that send no heartbeats.
+func (t *takeover) search(ctx context.Context, nats NATSClient, quietPeers func() map[gossip.Origin]string) {
+	if !t.state.hasPeers || (nats != nil && !retry.Pause(ctx, min(listenOnNATS, t.cfg.JoinTimeout))) {
+		return
+	}
+	search := seedSearch{joinTimeout: t.cfg.JoinTimeout, isNew: t.store.New, isFromMemory: t.store.StoredStart() != 0}
+	var natsErr error
+	hasWarned := false
+	for pauses := retry.Backoff(gossip.HeartbeatEvery/4, gossip.SurveyEvery); !t.state.isReady(); {
+		// A node that has joined a large fleet hears every member that the fleet hears. That proves nothing while the
+		// store is new, because the whole fleet may still be waiting for the seeds.
+		quiet := slices.Collect(maps.Keys(quietPeers()))
+		if len(quiet) > 0 && !t.store.New {
+			t.searched.Store(&searchResult{outcome: searchClear})
+			return
+		}
+
+		var survey gossip.Survey
+		reached := append([]gossip.Origin{t.network.self}, quiet...)
+		for _, m := range t.state.members() {
+			if m.Alive {
+				reached = append(reached, m.Origin)
+			}
+		}
+		if t.network.memberlist != nil {
+			survey = t.network.memberlist.Survey(ctx, reached[1:], nil)
+		}
+		if nats != nil && len(survey.Seeds) == 0 && (natsErr != nil || !nats.Status().Connected) {
+			natsErr = nats.Survey(ctx) // After an outage, this waits until the replicas have reconnected too.
+			survey.NATSError = natsErr
+		}
+		obstacle, isOverdue := search.observe(steady(), &survey, reached)
+		if isOverdue && !hasWarned {
+			hasWarned = true
+			t.log.Warn("stopped waiting for the seeds: if replicas in memory are running, this node lacks their "+
+				"logouts until it reaches them", "cause", obstacle)
+		}
+		switch {
+		case search.expectsHeartbeat():
+			t.searched.Store(&searchResult{outcome: searchPending})
+		case obstacle == "", isOverdue:
+			t.searched.Store(&searchResult{outcome: searchClear})
+		default:
+			t.searched.Store(&searchResult{outcome: searchBlocked, obstacle: obstacle})
+		}
+		if !retry.Pause(ctx, pauses.NextBackOff()) {
+			return
+		}
+	}
+}
+
+// reasons returns what Status shows about the other kind of store, and whether this node must stay unready.
+func (t *takeover) reasons(core *gossip.Core, now time.Duration) (reasons []Reason, blocks bool) {
+	wait := gossip.WaitsForNothing
+	if !t.state.life.hasBeenReady() {
+		wait = core.StoreWait(now)
+		t.gate.observe(t.state.members())
+	}
+	reason := t.explain(core, now, wait)
+	if reason.Kind == ReasonOtherStore && t.kind != ReasonOtherStore {
+		t.logAt = now
+	}
+	t.kind = reason.Kind
+
+	switch {
+	case reason.Kind == "":
+		t.logAt = 0
+		return nil, false
+	case t.logAt == 0:
+		t.logAt = now + logTakeoverEvery
+	case now >= t.logAt && (wait != gossip.WaitsForCopy || reason.Kind == ReasonOtherStore):
+		t.logAt = now + logTakeoverEvery
+		t.log.Warn(reason.Text)
+	}
+	return []Reason{reason}, wait != gossip.WaitsForNothing
+}
+
+func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.StoreWait) Reason {
+	name, isRefused := core.OtherStore(now)
+	switch {
+	case isRefused && core.OtherStoreIsNamed():
+		return because(ReasonOtherStore, "this node and %.80q ignore each other, because named members cannot share a "+
+			"list with replicas in memory: first run the members without cluster.members, then replace the replicas, and "+
+			"set cluster.members only when no replica in memory is left (in Go: cluster.Config.Members)", name)
+	case t.gate.isRefusing(now):
+		return t.gate.reason()
+	case wait == gossip.WaitsForSettledList && t.gate.isInUse():
+		return because(ReasonSynchronising, "waiting for the replicas in memory: they have no list yet, or it is "+
+			"provisional, or an older list may still appear; see their logs. If they are other services, stop them, make "+
+			"them followers with cluster.follow (in Go: package follower), and restart this node")
+	case wait == gossip.WaitsForLostList && t.gate.isInUse():
+		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list. If no user has "+
+			"logged out at those replicas, restart this node. Otherwise start one replica in memory, and follow the advice "+
+			"that this node then logs")
+	case wait == gossip.WaitsForCopy:
+		return because(ReasonSynchronising, "taking over the revocation list and its start time from a peer")
+	case wait == gossip.WaitsForSettledList:
+		return because(ReasonSynchronising, "waiting to take over the list of the replicas in memory: they have no list "+
+			"yet, or it is provisional, or an older list may still appear; see their logs")
+	case wait == gossip.WaitsForLostList:
+		return because(ReasonEmpty, "the replicas in memory vanished before this node had their list, so it may lack "+
+			"their logouts: start one replica in memory, and stop it only when this node is ready")
+	case wait == gossip.WaitsForSearch:
+		return t.explainSearch()
+	}
+	return Reason{}
+}
+
+// explainSearch returns the reason of a node that waits because mayStartEmpty is false.
+func (t *takeover) explainSearch() Reason {
+	result := t.searched.Load()
+	hasSeeds := t.cfg.Gossip != nil && len(t.cfg.Gossip.Join) > 0
+	switch {
+	case result.outcome == searchPending:
+		return because(ReasonLooking, "looking for a peer")
+	case !t.store.New:
+		return because(ReasonLooking, "looking for replicas in memory, whose logouts this node's store would lack: %s. "+
+			"Fix that, or set cluster.bootstrap for this start only if no replica in memory is running "+
+			"(in Go: cluster.Config.Bootstrap)", result.obstacle)
+	case !hasSeeds:
+		return because(ReasonEmpty, "no peer reached, and this node's data directory is empty or incomplete: %s. Fix "+
+			"nats.url, or set cluster.bootstrap for this start only if the cluster is new "+
+			"(in Go: cluster.Config.NATS.URL, Config.Bootstrap)", result.obstacle)
+	default:
+		return because(ReasonEmpty, "no peer reached that holds a list, and this node's store is empty; one may be "+
+			"running: %s. Fix gossip.join, or set cluster.bootstrap for this start only if the cluster is new "+
+			"(in Go: cluster.Config.Gossip.Join, Config.Bootstrap)", result.obstacle)
+	}
+}

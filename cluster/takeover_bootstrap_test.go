@@ -1,0 +1,42 @@
+package cluster
+
+import (
+	"slices"
+	"testing"
+
+	"rescind/internal/base/rules"
+	"rescind/internal/testing/fixtures"
+)
+
+func TestBootstrapOverridesAnObstacleButWaitsForAnExpectedHeartbeat(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		endpoint := Endpoint{
+			Cluster: rules.DefaultCluster, Name: "mute", Node: 1, Handler: func(string, []byte) {}, OnChange: func() {},
+		}
+		mute := must(openVirtualGossip(endpoint, MemberlistOptions{}))
+		defer mute.Close(t.Context())
+		cfg := diskMembers(t)("a", mute.Addr())
+		cfg.Bootstrap = true
+		n := startNode(t, cfg)
+
+		throughout(t, heardWithin/2, func() {
+			if n.life.hasBeenReady() {
+				t.Fatal("the node became ready while a heartbeat was on its way")
+			}
+		})
+		reasons := n.Status().Reasons
+		if !slices.Contains(reasons, because(ReasonLooking, "looking for a peer")) {
+			t.Errorf("the node has the reasons %v, want that it is looking for a peer", reasons)
+		}
+		fixtures.Eventually(t, "ready", n.life.isReady)
+	})
+}
+
+func TestBootstrapStartsANewStoreBesideADeadSeed(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		silent, _ := silentSeed(t)
+		cfg := diskMembers(t)("a", silent)
+		cfg.Bootstrap = true
+		fixtures.Eventually(t, "ready", startNode(t, cfg).life.isReady)
+	})
+}

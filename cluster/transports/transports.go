@@ -1,0 +1,52 @@
+// Package transports connects the engine to memberlist and NATS.
+package transports
+
+import (
+	"github.com/nats-io/nats.go"
+
+	"rescind/cluster"
+	"rescind/gossip/transport"
+	"rescind/internal/network/natsconn"
+)
+
+// Drivers starts a node with any transport, and with its list in memory or in a database. The node's connection to NATS
+// copies the options of template, unless it is nil.
+func Drivers(template *nats.Conn) cluster.Drivers {
+	d := natsDriver{template: template}
+	return cluster.Drivers{OpenMemberlist: openMemberlist, OpenNATS: d.openNATS, CheckNATS: d.checkNATS}
+}
+
+type natsDriver struct{ template *nats.Conn }
+
+func openMemberlist(e cluster.Endpoint, o cluster.MemberlistOptions) (cluster.Memberlist, error) {
+	memberlist, err := transport.NewMemberlist(transport.MemberlistConfig{
+		Cluster: e.Cluster, Name: e.Name, Node: e.Node, Handler: e.Handler, OnChange: e.OnChange, Logger: e.Logger,
+		Bind: o.Bind, Advertise: o.Advertise, Join: o.Join, Regional: o.Regional, MaxStreamBytes: o.MaxStreamBytes,
+		Keys: o.Keys, SparseChecks: o.SparseChecks, JoinGrace: o.JoinGrace,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return memberlist, nil
+}
+
+func (d natsDriver) openNATS(e cluster.Endpoint, url string, c *cluster.NATS) (cluster.NATSClient, error) {
+	client, err := transport.NewNATS(transport.NATSConfig{
+		Cluster: e.Cluster, Name: e.Name, Node: e.Node, Handler: e.Handler, OnChange: e.OnChange, Logger: e.Logger,
+		Group: e.NATSGroup, URL: url, Login: NATSLogin(c, d.template), MaxPending: c.MaxPending,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return client, nil
+}
+
+func (d natsDriver) checkNATS(c *cluster.NATS) error { return NATSLogin(c, d.template).Check(c.URL) }
+
+// NATSLogin returns how a node logs in to NATS. template may be nil.
+func NATSLogin(c *cluster.NATS, template *nats.Conn) natsconn.Login {
+	return natsconn.Login{
+		CredsFile: c.CredsFile, NKeyFile: c.NKeyFile, TokenFile: c.TokenFile, User: c.User, PasswordFile: c.PasswordFile,
+		CAFile: c.CAFile, CertFile: c.CertFile, KeyFile: c.KeyFile, TLS: c.TLS, Like: template,
+	}
+}

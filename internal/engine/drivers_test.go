@@ -1,8 +1,0 @@
-package engine_test
-
-import (
-	"rescind/internal/engine"
-	"rescind/internal/engine/drivers"
-)
-
-func init() { engine.UseDrivers(drivers.WithNATSTemplate) }
