@@ -30,6 +30,8 @@ require (
 	rescind v0.0.0
 )
 
+require google.golang.org/genproto v0.0.0-20230530153820-e85fd2cbaebc // indirect
+
 require (
 	codeberg.org/go-fonts/liberation v0.5.0 // indirect
 	codeberg.org/go-latex/latex v0.2.0 // indirect
@@ -98,4 +100,7 @@ require (
 	golang.org/x/text v0.43.0 // indirect
 	golang.org/x/time v0.16.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261104224025-d1e00e9f33ab // indirect
+	rescind/internal/server/extauthz v0.0.0
 )
+
+replace rescind/internal/server/extauthz => ../internal/server/extauthz

@@ -42,6 +42,7 @@ require (
 	go.opentelemetry.io/otel/sdk v1.47.0 // indirect
 	go.opentelemetry.io/otel/trace v1.47.0 // indirect
 	go.opentelemetry.io/proto/otlp v1.11.0 // indirect
+	google.golang.org/genproto v0.0.0-20230530153820-e85fd2cbaebc // indirect
 	google.golang.org/genproto/googleapis/api v0.0.0-20260928230214-8a89bd6388cc // indirect
 )
 
@@ -117,4 +118,9 @@ require (
 	gorm.io/gorm v1.31.2
 	pgregory.net/rapid v1.3.0 // indirect
 	rescind/cmd v0.0.0
+	rescind/internal/server/extauthz v0.0.0
 )
+
+replace rescind/token/tokengrpc => ../token/tokengrpc
+
+replace rescind/internal/server/extauthz => ../internal/server/extauthz

@@ -30,7 +30,7 @@ require (
 	golang.org/x/oauth2 v0.38.0
 	google.golang.org/grpc v1.85.1
 	google.golang.org/protobuf v1.36.12
-	rescind v0.0.0-00010101000000-000000000000
+	rescind v0.0.0
 )
 
 require (
@@ -166,4 +166,7 @@ require (
 	golang.org/x/time v0.16.0 // indirect
 	google.golang.org/genproto/googleapis/api v0.0.0-20261019180522-ce908d29299b // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261104224025-d1e00e9f33ab // indirect
+	rescind/token/tokengrpc v0.0.0
 )
+
+replace rescind/token/tokengrpc => ../token/tokengrpc

@@ -1,6 +1,6 @@
 //go:build never
 
-package tokengrpc
+package diskstore
 
 // Pebble's dependencies ask for a version of genproto that still holds the packages which gRPC
 // now takes from a module of their own, and go mod tidy finds them twice in an embedder's module.
