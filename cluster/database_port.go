@@ -5,8 +5,6 @@ import (
 	"net"
 	"strings"
 	"syscall"
-
-	"rescind/internal/protocol/fleet"
 )
 
 // usualPort is where a replica gossips unless its settings name a port, or another process has this one.
@@ -31,7 +29,7 @@ func (d *databaseBackend) withGossip(drivers Drivers) Drivers {
 			if failure != nil { // That is harmless while all replicas share a host. Otherwise watchReplicas warns.
 				d.log.Info("gossip cannot use its usual address", "advertised", list.Advertised(), "cause", failure)
 			}
-			fleet.Attach(list, d.fleet)
+			list.SetDatabase(d.fleet)
 			return list, nil
 		}
 		return nil, failure

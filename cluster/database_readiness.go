@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/protocol/fleet"
 	"rescind/internal/storage/durable"
 )
 
@@ -34,7 +33,7 @@ func (d *databaseBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
 		return nil, err
 	}
 	core.SetHurry(false) // Reads of the database bound the staleness, so no limit needs fast heartbeats.
-	fleet.Attach(core, d.fleet)
+	core.SetDatabase(d.fleet)
 	d.reportProgress(core)
 	return core, nil
 }

@@ -157,7 +157,7 @@ type MemberlistOptions struct {
 // Memberlist is the gossip transport. [rescind/gossip/transport.Memberlist] documents the methods.
 type Memberlist interface {
 	messageTransport
-	fleet.Linked
+	SetDatabase(r fleet.Replica)
 	Gossip(msg []byte, first delivery.Node)
 	SetKeys(keys [][]byte) error
 

@@ -153,7 +153,6 @@ func cutOff(n *Node, isCut bool) {
 // virtualGossip is a Memberlist. A contact introduces all live members of both sides to each other at once.
 type virtualGossip struct {
 	virtualPort
-	fleet.Link
 	address string
 	seeds   []string
 
@@ -182,6 +181,8 @@ func openVirtualGossip(e Endpoint, o MemberlistOptions) (_ Memberlist, err error
 	g.running.Go(g.keepJoined)
 	return g, nil
 }
+
+func (*virtualGossip) SetDatabase(fleet.Replica) {}
 
 func (g *virtualGossip) keepJoined() {
 	for pause := time.Duration(0); retry.Pause(g.ctx, pause); pause = min(2*pause+virtualRetry, 5*time.Second) {

@@ -7,7 +7,6 @@ import (
 
 	"rescind"
 	"rescind/gossip/internal/wire"
-	"rescind/internal/protocol/fleet"
 )
 
 const (
@@ -63,7 +62,7 @@ func (h aheadOfLog) upTo(last, logged uint64) (records []rescind.Record, isCompl
 // sends one, provided that this node holds all earlier records of the writer.
 func (a *answerer) stepBatch(writer Origin, b *Batch) {
 	c := a.core
-	if !fleet.Of(c).IsRegistered(uint64(writer)) {
+	if !c.database.IsRegistered(uint64(writer)) {
 		return
 	}
 	if a.ahead[writer] == nil {
@@ -94,7 +93,7 @@ func (a *answerer) stepBatch(writer Origin, b *Batch) {
 }
 
 func (a *answerer) stepRequest(now time.Duration, writer Origin, b *Heartbeat) {
-	if fleet.Of(a.core).IsRegistered(uint64(writer)) {
+	if a.core.database.IsRegistered(uint64(writer)) {
 		a.owed[writer] = owedAck{wanted: max(b.Head, a.owed[writer].wanted), until: now + answerWithin}
 	}
 }
@@ -117,7 +116,7 @@ func (a *answerer) noteRead(now time.Duration) {
 	for writer, held := range a.ahead {
 		logged := c.logged[writer].Seq
 		maps.DeleteFunc(held, func(seq uint64, _ rescind.Record) bool { return seq <= logged })
-		if len(held) == 0 || !fleet.Of(c).IsRegistered(uint64(writer)) {
+		if len(held) == 0 || !c.database.IsRegistered(uint64(writer)) {
 			delete(a.ahead, writer)
 		}
 	}

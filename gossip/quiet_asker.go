@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"rescind/gossip/internal/wire"
-	"rescind/internal/protocol/fleet"
 )
 
 const (
@@ -44,7 +43,7 @@ type asker struct {
 }
 
 // expectWaiter notes that a write may have begun to wait for acknowledgements.
-func (a *asker) expectWaiter() { a.isBusy = fleet.InLarge(a.core) }
+func (a *asker) expectWaiter() { a.isBusy = a.core.inLargeFleet() }
 
 // tick requests the acknowledgements that waiting writes still lack.
 func (a *asker) tick(now time.Duration) {
@@ -54,7 +53,7 @@ func (a *asker) tick(now time.Duration) {
 		a.storedTo = c.Durable()
 		a.readAt = now + readWithin
 	}
-	if !fleet.InLarge(c) {
+	if !c.inLargeFleet() {
 		a.isBusy = false
 		return
 	}
@@ -62,7 +61,7 @@ func (a *asker) tick(now time.Duration) {
 		return
 	}
 
-	missing, hasWaiters := fleet.Of(c).Unacknowledged()
+	missing, hasWaiters := c.database.Unacknowledged()
 	a.isBusy = hasWaiters
 	if len(missing) > 0 && c.own.received > 0 {
 		a.ask(now, missing)
@@ -135,7 +134,7 @@ func (a *asker) hasChecksum(last uint64, part *wire.FleetAck) bool {
 // stepReply processes the answer to a signed request.
 func (a *asker) stepReply(from Origin, b *Heartbeat) {
 	c := a.core
-	if len(b.Views) != 1 || !fleet.Of(c).IsRegistered(uint64(from)) {
+	if len(b.Views) != 1 || !c.database.IsRegistered(uint64(from)) {
 		return
 	}
 	if logged := b.Views[0]; logged.Origin == c.cfg.Origin && a.isOwn(logged.At) {

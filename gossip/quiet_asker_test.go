@@ -42,7 +42,7 @@ func newQuietPair(t *testing.T) *quietPair {
 		c := New(cfg, p.now, p.wallClock())
 		c.SetHurry(false)
 		c.MarkFirstNode()
-		fleet.Attach(c, replica)
+		c.SetDatabase(replica)
 		c.Tick(p.now, p.wallClock())
 		c.Ready(p.now)
 		return c

@@ -6,7 +6,6 @@ import (
 
 	"rescind"
 	"rescind/gossip/internal/wire"
-	"rescind/internal/protocol/fleet"
 )
 
 // largeFleet is a database in which many replicas are registered.
@@ -38,7 +37,7 @@ func newFleetMember() *fleetMember {
 	m.Core = New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Minute, Complete: true}, m.now, m.wallClock())
 	m.SetHurry(false)
 	m.MarkFirstNode()
-	fleet.Attach(m.Core, largeFleet{registered: map[Origin]bool{earlierRelease: true, knownReplica: true}})
+	m.Core.SetDatabase(largeFleet{registered: map[Origin]bool{earlierRelease: true, knownReplica: true}})
 	return m
 }
 

@@ -50,11 +50,17 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 
 // hasDatabase reports whether the shared log is an SQL database, in which the running replicas also register. It is
 // false for any other shared log, such as a JetStream stream.
-func (c *Core) hasDatabase() bool { return fleet.Of(c) != nil }
+func (c *Core) hasDatabase() bool { return c.database != nil }
+
+// inLargeFleet reports whether this node is a replica of a large fleet.
+func (c *Core) inLargeFleet() bool { return c.hasDatabase() && c.database.IsLarge() }
+
+// SetDatabase tells the Core that the shared log is a database, in which r is registered.
+func (c *Core) SetDatabase(r fleet.Replica) { c.database = r }
 
 // isRegistered reports whether this node has a database, and p is registered in it.
 func (c *Core) isRegistered(p *peer) bool {
-	return c.hasDatabase() && fleet.Of(c).IsRegistered(uint64(p.origin))
+	return c.hasDatabase() && c.database.IsRegistered(uint64(p.origin))
 }
 
 func (c *Core) sharesDatabaseWith(p *peer) bool { return p.usesSharedLog() && c.hasDatabase() }

@@ -33,7 +33,7 @@ func TestOnlyARegisteredPeerCountsAsAWriterBeforeItsFirstRow(t *testing.T) {
 	} {
 		core := New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Minute}, 0, 0)
 		if c.database != nil {
-			fleet.Attach(core, c.database)
+			core.SetDatabase(c.database)
 		}
 		now := time.Second
 		core.Vouch(now, now, nil)

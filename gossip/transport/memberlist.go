@@ -95,8 +95,8 @@ func (c *MemberlistConfig) validate() error {
 // Memberlist is a transport without a broker, in which every member sends directly to every other member. Its
 // methods are safe for concurrent use.
 type Memberlist struct {
-	//lint:ignore U1000 Package fleet reaches this field.
-	fleetLink
+	// database holds the argument of SetDatabase. It is nil for a node without a database.
+	database atomic.Pointer[fleet.Replica]
 
 	cfg       MemberlistConfig
 	log       *slog.Logger
@@ -140,8 +140,9 @@ type Memberlist struct {
 	addressWatch       sync.WaitGroup
 }
 
-// fleetLink is the unexported name under which a Memberlist embeds its link to a replica with a database.
-type fleetLink = fleet.Link
+// SetDatabase tells the transport that its node is a replica with a database. The transport then checks fewer paths,
+// because the database makes up for a blocked one.
+func (m *Memberlist) SetDatabase(r fleet.Replica) { m.database.Store(&r) }
 
 // maxDatagrams is the capacity of the queue of outgoing datagrams, which thus holds a few megabytes at most.
 const maxDatagrams = 4096

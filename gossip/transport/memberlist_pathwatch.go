@@ -9,7 +9,6 @@ import (
 
 	"rescind/internal/base/retry"
 	"rescind/internal/network/natsconn"
-	"rescind/internal/protocol/fleet"
 )
 
 // watchPaths periodically tests UDP and TCP connectivity to each member (a path check), until ctx ends.
@@ -45,10 +44,11 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 // member at a time. In a large fleet, it checks only until it knows that its own address works, and follows up on the
 // faults that it has found.
 func (m *Memberlist) dueChecks(now time.Time) (due []*member) {
-	if fleet.Of(m) == nil {
+	database := m.database.Load()
+	if database == nil {
 		return m.roster.due(now)
 	}
-	if !fleet.InLarge(m) {
+	if !(*database).IsLarge() {
 		due = m.roster.due(now)
 		return due[:min(len(due), 1)]
 	}
@@ -155,7 +155,7 @@ func (m *Memberlist) followUpGone(ctx context.Context, to *member, isThere bool,
 	if isSelf := to.peer.Node == m.cfg.Node; isSelf { // The entry may be this node at a previous address.
 		return
 	}
-	mayBeCutOff := m.roster.hasDied(to) && fleet.Of(m) == nil
+	mayBeCutOff := m.roster.hasDied(to) && m.database.Load() == nil
 	if mayBeCutOff {
 		to.checkAt.Store(began.Add(deadEvery).UnixNano())
 	}

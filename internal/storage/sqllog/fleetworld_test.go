@@ -10,7 +10,6 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/base/retry"
-	"rescind/internal/protocol/fleet"
 	"rescind/internal/storage/durable"
 )
 
@@ -104,7 +103,7 @@ func (f *fleetWorld) add(knowsFleets bool) *replica {
 	r.core.SetHurry(false)
 	r.core.MarkFirstNode()
 	if knowsFleets {
-		fleet.Attach(r.core, r)
+		r.core.SetDatabase(r)
 	}
 
 	ctx, cancel := context.WithCancel(context.Background())
