@@ -9,7 +9,7 @@ import (
 	"rescind/internal/logout"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/storage/sqllog"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 )
 
 // The second member has no gossip, so each wait for it takes a whole lease.
@@ -31,7 +31,7 @@ func TestASuspensionWaitsOnceForAllItsRecords(t *testing.T) {
 			n := r.nodes[0]
 			service := &logout.Service{Node: n, Abilities: nodeapi.Resolve(n), Log: quiet, AckTimeout: time.Minute}
 			req := logout.Request{Revocation: rescind.Revocation{Key: user}, Action: logout.Suspend, Before: c.before}
-			logout.FileUnder(&req, hooks.Names{AlsoUnder: c.alsoUnder})
+			logout.FileUnder(&req, issuernames.Names{AlsoUnder: c.alsoUnder})
 
 			began := time.Now()
 			must(service.Revoke(t.Context(), req))

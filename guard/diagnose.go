@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"rescind"
-	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 
@@ -53,7 +52,7 @@ func (g *Guard) explainUndated(raw string, err error) error {
 		return err
 	}
 	refused := (*token.Verified)(inspected)
-	if hooks.Of(g.verifier).HasTimeOfIssue(refused) {
+	if refused.HasTimeOfIssue() {
 		return err
 	}
 

@@ -9,7 +9,7 @@ import (
 
 	"rescind/internal/logout"
 	"rescind/internal/logout/issuertext"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/token"
 )
 
@@ -68,7 +68,7 @@ func (g *Guard) filingByToken(iss string, proof issuertext.Proof) (issuertext.Fi
 	return issuertext.File(issuertext.Logout{Own: own, HasSeenToken: hasSeenToken, Iss: iss, Proof: proof}, table)
 }
 
-// readersOf implements hooks.Verifier.Readers.
+// readersOf implements token.Recorded.Readers.
 func (g *Guard) readersOf(iss string, isVouched bool) ([]token.TrustedIssuer, error) {
 	proof := issuertext.VerifiedToken
 	if isVouched {
@@ -78,8 +78,8 @@ func (g *Guard) readersOf(iss string, isVouched bool) ([]token.TrustedIssuer, er
 	return filing.Readers, err
 }
 
-// namesForAdmin implements hooks.Recorded.NamesOf.
-func (g *Guard) namesForAdmin(issuer string) hooks.Names {
+// namesForAdmin implements token.Recorded.NamesOf.
+func (g *Guard) namesForAdmin(issuer string) issuernames.Names {
 	known := g.factsByName()
 	table, err := g.recorded.Read(known.HasSeenToken)
 	switch {

@@ -16,9 +16,6 @@ type firstToken struct {
 	arrived  chan struct{}          // This channel is closed when that token arrives.
 	issClaim atomic.Pointer[string] // The pointer is nil until then.
 
-	// furtherName is hooks.Verifier.FurtherName. It is set before the first check.
-	furtherName func(*token.Verified) string
-
 	// commonName is the iss that all tokens so far share and that no setting names, or "" if there is none. The pointer
 	// is nil before the first token.
 	commonName atomic.Pointer[string]
@@ -33,7 +30,7 @@ func (f *firstToken) note(t *token.Verified) {
 		return
 	}
 
-	f.noteName(f.furtherName(t))
+	f.noteName(t.FurtherName())
 	if f.issClaim.Load() != nil {
 		return
 	}

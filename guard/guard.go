@@ -23,7 +23,6 @@ import (
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/network/admission"
 	"rescind/internal/protocol/nodeapi"
-	"rescind/internal/tokens/hooks"
 	"rescind/internal/tokens/rotation"
 	"rescind/token"
 )
@@ -57,6 +56,7 @@ type Guard struct {
 	origins   []string // Config.TrustedOrigins
 	logouts   *logout.Service
 	rotations *logout.Service // a copy of logouts with a quota of its own
+	repeats   rotation.Options
 	log       *slog.Logger
 	backend   secret.Pointer[Backend] // nil unless the guard owns its node
 
@@ -128,6 +128,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 	}
 
 	keyFiles := watchKeyFiles(issuer) // This precedes the verifier's first read, so that no change is missed.
+	repeats := rotation.Options{Grace: rotationGrace, RetryUntilUsed: cfg.RetryUntilUsed}
 	memory := admission.ProcessMemoryLimit()
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
 		Checker:         node,
@@ -137,16 +138,17 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		CacheSignatures: memory.Signatures(token.DefaultCacheSignatures),
 		Logger:          slog.New(logInFields{Handler: logger.Handler()}),
 		Review:          &token.Review{Token: noteToken, Refusal: mismatches.noteRefusal},
+		Admit:           optionsCheck(cfg.ParserOptions),
+		Repeats:         repeats,
+		Routes: token.RouteDefaults{
+			TokenFrom:      sharedPlaces(cfg.TokenFrom),
+			TrustedOrigins: slices.Clone(cfg.TrustedOrigins),
+			WriteError:     mismatches.writeError,
+		},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("guard: %s: %w", cfg.keyField(err), errorInFields{error: err})
 	}
-	hooks.Of(verifier).Admit = optionsCheck(cfg.ParserOptions)
-	mismatches.isOfMachine = hooks.Of(verifier).IsOfMachine
-	first.furtherName = hooks.Of(verifier).FurtherName
-	sharePlaces(verifier, cfg.TokenFrom, cfg.TrustedOrigins)
-	hooks.Of(verifier).WriteError = mismatches.writeError
-	hooks.Of(verifier).Rotations.Repeats = rotation.Options{Grace: rotationGrace, RetryUntilUsed: cfg.RetryUntilUsed}
 
 	logouts := logout.New(node, verifier, log)
 	logouts.AwaitNextLogin = true
@@ -169,6 +171,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		origins:       slices.Clone(cfg.TrustedOrigins),
 		logouts:       logouts,
 		rotations:     &rotations,
+		repeats:       repeats,
 		log:           log,
 		first:         first,
 		protects:      make(chan struct{}),
@@ -209,7 +212,7 @@ func checkLifetime(lifetime time.Duration, node Node) error {
 // opened, and leaves open a node that was passed to New. It is safe to call twice.
 func (g *Guard) Close() error {
 	if wasClosed := g.closed.Swap(true); !wasClosed && g.backend.Get() != nil {
-		hooks.Of(g.verifier).RenewLinks(context.Background())
+		g.verifier.RenewLinks(context.Background())
 	}
 	host.Of(g).Close()
 	defer g.verifier.Close()
@@ -261,7 +264,7 @@ func (g *Guard) Ready(w http.ResponseWriter, _ *http.Request) {
 	keys := g.status().Keys
 	lacksKeys := keys.URL != "" && keys.Keys == 0
 	isLoading := g.node.Check(rescind.Token{}) == rescind.Unknown
-	if g.closed.Load() || lacksKeys || isLoading || hooks.Of(g.verifier).CheckNames() != nil {
+	if g.closed.Load() || lacksKeys || isLoading || g.verifier.CheckNames() != nil {
 		problem.WriteToUser(w, problem.ErrNotReady, realm)
 		return
 	}

@@ -3,9 +3,7 @@ package guard
 import (
 	"context"
 	"net/http"
-	"slices"
 
-	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 
@@ -24,10 +22,12 @@ func (g *Guard) Middleware(options ...token.Option) func(http.Handler) http.Hand
 // a bearer token, followed by the places of Config.TokenFrom. The guard closes the verifier.
 func (g *Guard) Verifier() *token.Verifier { return g.verifier }
 
-// sharePlaces makes whatever is built on v read the guard's places, and trust its origins. A bearer token still comes
+// sharedPlaces returns the places that whatever is built on the guard's verifier reads. A bearer token still comes
 // first there, because an application whose browsers send cookies usually has gRPC clients that send bearer tokens.
-func sharePlaces(v *token.Verifier, places []token.Extractor, origins []string) {
-	hooks.Of(v).TrustedOrigins = slices.Clone(origins)
+func sharedPlaces(places []token.Extractor) token.Places {
+	if len(places) == 0 {
+		return nil
+	}
 
 	shared := token.Places{token.Bearer}
 	for _, extract := range places {
@@ -40,9 +40,7 @@ func sharePlaces(v *token.Verifier, places []token.Extractor, origins []string) 
 			return raw, err
 		})
 	}
-	if len(places) > 0 {
-		hooks.Of(v).Places = shared
-	}
+	return shared
 }
 
 // Node returns the node that holds the guard's revocations.

@@ -24,9 +24,6 @@ type mismatchLog struct {
 	// It is also set at a follower, whose parent has to state it.
 	datesRefresh bool
 
-	// isOfMachine is hooks.Verifier.IsOfMachine. It is set before the first check.
-	isOfMachine func(*token.Verified) bool
-
 	logged sync.Map // The keys are the logged messages. No message contains text that a client has chosen.
 
 	// hasSeenUser is set once a token has not been a machine's, and hasSeenSubject once such a token has had a
@@ -101,7 +98,7 @@ func (m *mismatchLog) noteHolder(t *token.Verified) {
 	hasSubject := t.Token.Subject != ""
 	isFirstUser := !m.hasSeenUser.Load()
 	isFirstSubject := hasSubject && !m.hasSeenSubject.Load()
-	if (!isFirstUser && !isFirstSubject) || m.isOfMachine(t) {
+	if (!isFirstUser && !isFirstSubject) || t.IsOfMachine() {
 		return
 	}
 

@@ -17,7 +17,7 @@ import (
 // errOptions is part of each refusal that is due to Config.ParserOptions.
 var errOptions = errors.New("refused by guard.Config.ParserOptions")
 
-// optionsCheck returns hooks.Verifier.Admit for these options, or nil if there are none.
+// optionsCheck returns token.VerifierConfig.Admit for these options, or nil if there are none.
 //
 // The verifier caches the result, so the result must not depend on the time. The parser therefore sees a stand-in for
 // the token, which has its algorithm, iss, sub and aud, and times that are always valid.

@@ -8,7 +8,6 @@ import (
 	"rescind/guard/internal/host"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/issuerrow"
-	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 
@@ -45,10 +44,10 @@ func (g *Guard) offerSettings(ctx context.Context, recorder settingsRecorder, cf
 		return
 	}
 	g.recorded = issuertext.NewRecorded(keeper.SettingsReader())
-	hooks.Of(g.verifier).Readers = g.readersOf
-	hooks.Of(g.verifier).Recorded.Store(&hooks.Recorded{
+	g.verifier.SetRecorded(token.Recorded{
 		NamesOf:  g.namesForAdmin,
 		Harmless: g.harmlessNames,
+		Readers:  g.readersOf,
 	})
 }
 
@@ -63,7 +62,7 @@ func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, c
 	host.Of(g).Go(func(ctx context.Context) { g.recordAfterFirstToken(ctx, recorder, entry) })
 }
 
-// harmlessNames implements hooks.Recorded.Harmless. A guard without a name also looks each token up under its iss. The
+// harmlessNames implements token.Recorded.Harmless. A guard without a name also looks each token up under its iss. The
 // records under another name therefore miss no token only if all of the guard's tokens have that name as their iss.
 func (g *Guard) harmlessNames() []string {
 	common := g.first.commonName.Load()

@@ -10,7 +10,6 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/internal/storage/issuerrow"
-	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 
@@ -58,7 +57,7 @@ func TestAReinstatementLogsABanThatItLeaves(t *testing.T) {
 func TestTheNamesOfAnAdministratorsRequest(t *testing.T) {
 	withTable(t, token.TrustedIssuer{}, func(t *testing.T, script *guard.Guard, b *tableBackend) {
 		b.startAPI(t, "shop")
-		namesOf := hooks.Of(script.Verifier()).Recorded.Load().NamesOf
+		namesOf := script.Verifier().Recorded().NamesOf
 		if names := namesOf(guard.DefaultIssuer); len(names.AlsoUnder) != 1 || names.Doubts != nil {
 			t.Errorf("the guard's own issuer has the names %+v", names)
 		}

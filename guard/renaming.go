@@ -7,26 +7,26 @@ import (
 	"errors"
 	"fmt"
 
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/token"
 )
 
 // requireNames makes the guard accept no token before its settings have been compared with the list.
 func (g *Guard) requireNames(cfg Config, ownsMember bool) {
-	rules := hooks.NameRules{RowsIdentify: g.recorded != nil && len(cfg.Secret)+len(cfg.Issuer.HS256Secret) > 0}
+	rules := issuernames.Rules{RowsIdentify: g.recorded != nil && len(cfg.Secret)+len(cfg.Issuer.HS256Secret) > 0}
 	if g.keyless {
 		rules.KeyName = "the application's parser"
 	}
 	if ownsMember {
 		rules.Recall = g.recall
 	}
-	hooks.Of(g.verifier).RequireNames(rules)
+	g.verifier.RequireNames(rules)
 }
 
-// recall implements hooks.NameRules.Recall. If the table cannot be read, only the list has evidence.
-func (g *Guard) recall() hooks.Past {
+// recall implements issuernames.Rules.Recall. If the table cannot be read, only the list has evidence.
+func (g *Guard) recall() issuernames.Past {
 	if g.recorded == nil { // Without a database, no script stores copies under the default name.
-		return hooks.Past{Likely: []string{DefaultIssuer}}
+		return issuernames.Past{Likely: []string{DefaultIssuer}}
 	}
 
 	const mayUseLastRead = true
@@ -37,7 +37,7 @@ func (g *Guard) recall() hooks.Past {
 // checkNames returns an error if the guard's settings would revive a record. If the node is not ready, the comparison
 // takes place before the first token is accepted.
 func (g *Guard) checkNames() error {
-	err := hooks.Of(g.verifier).CheckNames()
+	err := g.verifier.CheckNames()
 	if err == nil || errors.Is(err, token.ErrNotReady) {
 		return nil
 	}

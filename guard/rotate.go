@@ -13,7 +13,6 @@ import (
 	"rescind/internal/logout"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/protocol/nodeapi"
-	"rescind/internal/tokens/hooks"
 	"rescind/internal/tokens/rotation"
 	"rescind/token"
 )
@@ -78,22 +77,21 @@ type plannedRotation struct {
 
 // planRotation verifies raw. For a replay, it returns the plan together with the error that refuses the token.
 func (g *Guard) planRotation(raw string) (r plannedRotation, err error) {
-	shared := hooks.Of(g.verifier)
-	verified, presented, err := shared.VerifyToRotate(raw)
+	verified, presented, err := g.verifier.VerifyToRotate(raw)
 	if err != nil {
 		return r, err
 	}
 	r.verified = verified
 	r.token = presented
 
-	options := shared.Rotations.Repeats
+	options := g.repeats
 	options.Now = rescind.MillisOf(time.Now())
 	options.ExpiresAt = r.verified.This().ExpiresAt
 	options.StartsCounters = g.logouts.Abilities.HasCounters()
 
 	r.Plan = presented.Plan(g.node, options)
 	if r.IsReplay {
-		return r, shared.Rotations.ErrRetired
+		return r, rotation.ErrRetired
 	}
 	return r, nil
 }
@@ -170,7 +168,7 @@ func (g *Guard) isInEffect(r plannedRotation) bool {
 
 // noteSkipped reports a rotation that succeeds without retiring its token. Refusing it would log the user out.
 func (g *Guard) noteSkipped(ctx context.Context, cause string) {
-	skipped := hooks.Of(g.verifier).Rotations.NoteSkip(time.Now())
+	skipped := g.verifier.SkippedRotations().NoteSkip(time.Now())
 	if telemetry.ShouldLog(skipped) {
 		g.log.ErrorContext(ctx, "a refresh token was not retired, so its replay will go unnoticed; give each refresh token "+
 			"a sid and a new iat, and raise RESCIND_REVOCATIONS_MAX and the memory limit",

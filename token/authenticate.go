@@ -8,7 +8,6 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
-	"rescind/internal/tokens/hooks"
 	"rescind/token/internal/names"
 	"rescind/token/jwks"
 )
@@ -127,7 +126,7 @@ func (v *Verifier) newSignedToken(
 		signed.rotation = signed.sessionRotation(c, &cl)
 	}
 	signed.unfit = signed.missingClaim()
-	if admit := hooks.Of(v).Admit; admit != nil && signed.unfit == nil && signed.isAccessToken() {
+	if admit := v.config.Admit; admit != nil && signed.unfit == nil && signed.isAccessToken() {
 		signed.unfit = admit(&signed.Verified)
 	}
 	v.reviewToken(signed)

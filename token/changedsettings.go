@@ -18,7 +18,6 @@ import (
 
 	"rescind"
 	"rescind/internal/protocol/recordfmt"
-	"rescind/internal/tokens/hooks"
 	"rescind/token/internal/names"
 )
 
@@ -224,7 +223,7 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 
 // harmlessNames returns the issuer names under which the application's other programs store copies of their records.
 func (v *Verifier) harmlessNames() []string {
-	if recorded := hooks.Of(v).Recorded.Load(); recorded != nil && recorded.Harmless != nil {
+	if recorded := v.Recorded(); recorded.Harmless != nil {
 		return recorded.Harmless()
 	}
 	return nil
@@ -308,7 +307,7 @@ func (v *Verifier) WatchNames(ctx context.Context) {
 		}
 		if logged = problems; wait == watchNamesEvery {
 			v.renewMarkers(ctx, problems)
-			v.renewLinks(ctx)
+			v.RenewLinks(ctx)
 		}
 		if !v.awaitLinking(ctx, wait) {
 			return

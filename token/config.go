@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind/internal/base/secret"
+	"rescind/internal/tokens/rotation"
 	"rescind/token/internal/names"
 	"rescind/token/jwe"
 	"rescind/token/jwks"
@@ -361,6 +362,31 @@ type VerifierConfig struct {
 
 	// Review, if not nil, receives well-signed tokens and their refusals. Package guard logs advice from them.
 	Review *Review
+
+	// Admit, if not nil, returns the application's reason to refuse an access token that would otherwise pass, or nil.
+	// The result is cached with the token, and logouts ignore it.
+	Admit func(*Verified) error
+
+	// Routes holds the defaults of [Middleware] and of the interceptors of package tokengrpc.
+	Routes RouteDefaults
+
+	// Repeats says which repeats of a retired refresh token a guard's Rotate accepts. Only a guard sets it.
+	Repeats rotation.Options
+
+	// OthersHaveKeys means that other code verifies the tokens, with keys that the verifier does not know.
+	OthersHaveKeys bool
+}
+
+// RouteDefaults apply to each route that lacks the corresponding option.
+type RouteDefaults struct {
+	// TokenFrom lists the places that hold a request's token. nil means [Bearer] alone.
+	TokenFrom Places
+
+	// TrustedOrigins is the default of the option of that name.
+	TrustedOrigins []string
+
+	// WriteError answers a refused request, unless the route has an [ErrorHandler]. nil means [WriteError].
+	WriteError func(w http.ResponseWriter, err error, realm string)
 }
 
 // signatureCacheSize resolves CacheSignatures. Call it before the other defaults are filled in.

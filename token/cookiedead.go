@@ -7,12 +7,12 @@ import (
 	"slices"
 )
 
-// clearDeadCookies adds to h, the headers of a refusal of r, the deletion of each cookie whose token can never pass
+// ClearDeadCookies adds to h, the headers of a refusal of r, the deletion of each cookie whose token can never pass
 // again. A page cannot delete an HttpOnly cookie, so an optional route that also serves the login would otherwise
 // refuse that browser for ever.
 //
 // A cookie blocks a login if the route is optional and the cookie is the first place with a token.
-func (v *Verifier) clearDeadCookies(h http.Header, r *http.Request, places Places, optional bool) {
+func (v *Verifier) ClearDeadCookies(h http.Header, r *http.Request, places Places, optional bool) {
 	var dead []string
 	for _, place := range places {
 		var read []string

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/tokens/hooks"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -30,7 +29,7 @@ func TestCopiesUnderAHarmlessNameAreNoProblem(t *testing.T) {
 			}
 
 			s := startService(t, node, token.TrustedIssuer{Issuer: "shop"})
-			hooks.Of(s.Verifier).Recorded.Store(&hooks.Recorded{Harmless: func() []string { return c.harmless }})
+			s.Verifier.SetRecorded(token.Recorded{Harmless: func() []string { return c.harmless }})
 			if problems := s.NamingProblems(); len(problems) != c.problems {
 				t.Errorf("%s: the problems are %v", name, problems)
 			}

@@ -6,8 +6,9 @@ package token
 // Inheriting reads no file and validates nothing. The parent has validated its values, and they can arrive at any time,
 // so they must never make a follower's entry fail.
 
-// inherit implements hooks.Verifier.Inherit.
-func (v *Verifier) inherit(complete func(TrustedIssuer) TrustedIssuer) {
+// Inherit makes a follower's verifier judge the tokens of each entry by complete(entry), also after SetIssuers.
+// complete may change only the settings that read a token's claims. It must not block.
+func (v *Verifier) Inherit(complete func(TrustedIssuer) TrustedIssuer) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.closed {

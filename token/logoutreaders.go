@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/tokens/hooks"
 	"rescind/token/internal/strict"
 )
 
@@ -35,7 +34,7 @@ func (p *logoutPlanner) stepFor(t *Verified, r rescind.Revocation) LogoutStep {
 // readersOf returns the settings of t's readers. If those settings are unknown, the logout fails, but the verifier's
 // own records are still stored.
 func (p *logoutPlanner) readersOf(t *Verified) []TrustedIssuer {
-	find := hooks.Of(p.verifier).Readers
+	find := p.verifier.Recorded().Readers
 	if find == nil {
 		return nil
 	}

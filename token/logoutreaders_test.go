@@ -9,7 +9,6 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/internal/tokens/hooks"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -41,9 +40,9 @@ func TestALogoutHasRecordsForItsReaders(t *testing.T) {
 	reader := token.TrustedIssuer{
 		Issuer: "shop", SubjectClaim: "uid", SubjectPrefixClaim: "org", SessionClaim: "device", RefreshWindow: time.Minute,
 	}
-	hooks.Of(v).Readers = func(string, bool) ([]token.TrustedIssuer, error) {
+	v.SetRecorded(token.Recorded{Readers: func(string, bool) ([]token.TrustedIssuer, error) {
 		return []token.TrustedIssuer{reader}, nil
-	}
+	}})
 	wantRecord := func(step token.LogoutStep, scope rescind.Scope, id string) {
 		key := rescind.Key{Scope: scope, Issuer: "shop", ID: id}
 		if !slices.ContainsFunc(step.Before, func(r rescind.Revocation) bool { return r.Key == key }) {
@@ -60,7 +59,7 @@ func TestALogoutHasRecordsForItsReaders(t *testing.T) {
 	wantRecord(v.PlanLogout(token.OwnLogout{Tokens: []string{raw}, Everywhere: true}).Steps[0], rescind.ScopeSub, "acme:7")
 
 	unknown := errors.New("the readers are unknown")
-	hooks.Of(v).Readers = func(string, bool) ([]token.TrustedIssuer, error) { return nil, unknown }
+	v.SetRecorded(token.Recorded{Readers: func(string, bool) ([]token.TrustedIssuer, error) { return nil, unknown }})
 	for _, plan := range []token.LogoutPlan{
 		v.PlanLogout(token.OwnLogout{Tokens: []string{raw}}),
 		v.Vouch("app", token.OwnClaims{Raw: raw, IssuedAt: now, ExpiresAt: expiry}).PlanLogout(),
@@ -86,9 +85,9 @@ func TestALogoutEndsTheSessionThatAReaderWouldEnd(t *testing.T) {
 		"the same claim": {token.TrustedIssuer{Issuer: "shop", SessionClaim: "sid"}, []string{"tab"}},
 		"a former claim": {token.TrustedIssuer{Issuer: "app", SessionClaim: "device"}, nil},
 	} {
-		hooks.Of(v).Readers = func(string, bool) ([]token.TrustedIssuer, error) {
+		v.SetRecorded(token.Recorded{Readers: func(string, bool) ([]token.TrustedIssuer, error) {
 			return []token.TrustedIssuer{c.reader}, nil
-		}
+		}})
 
 		var got []string
 		for _, record := range v.PlanLogout(token.OwnLogout{Tokens: []string{raw}}).Steps[0].Before {
@@ -108,10 +107,10 @@ func TestReadersLearnWhetherATokenIsVouched(t *testing.T) {
 
 	v := verifierOfIssuers(t, issuerWithSecret("app", readersSecret))
 	var got []bool
-	hooks.Of(v).Readers = func(_ string, isVouched bool) ([]token.TrustedIssuer, error) {
+	v.SetRecorded(token.Recorded{Readers: func(_ string, isVouched bool) ([]token.TrustedIssuer, error) {
 		got = append(got, isVouched)
 		return nil, nil
-	}
+	}})
 
 	v.PlanLogout(token.OwnLogout{Tokens: []string{raw}})
 	v.Vouch("app", token.OwnClaims{Raw: raw, IssuedAt: now, ExpiresAt: expiry}).PlanLogout()

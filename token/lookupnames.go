@@ -94,8 +94,9 @@ func (t *trusted) assignNames(v *Verified, c *claims, headerType string) error {
 	return nil
 }
 
-// furtherName implements hooks.Verifier.FurtherName.
-func (v *Verified) furtherName() string {
+// FurtherName returns the token's iss if that is neither the name nor an exact alias of the token's issuer, and
+// otherwise "". Checks also look the token up under that name. The method does not parse the token.
+func (v *Verified) FurtherName() string {
 	if v.names == nil || len(v.names.issuers) == len(v.issuer.issuerNames) {
 		return ""
 	}

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"rescind/internal/tokens/hooks"
 )
 
 // Option configures [Middleware].
@@ -148,13 +146,13 @@ func Middleware(v *Verifier, opts ...Option) func(http.Handler) http.Handler {
 		panic("token: Middleware needs a Verifier, and got nil")
 	}
 	m := &middleware{verifier: v, realm: "rescind"}
-	m.places, m.origins = hooks.Of(v).Places, hooks.Of(v).TrustedOrigins
+	m.places, m.origins = v.config.Routes.TokenFrom, v.config.Routes.TrustedOrigins
 	for _, o := range opts {
 		o(m)
 	}
 	v.ExpectMaxStaleness(m.fresh.MaxStaleness)
 	if m.onError == nil {
-		write := hooks.Of(v).WriteError
+		write := v.config.Routes.WriteError
 		if write == nil {
 			write = WriteError
 		}
@@ -175,7 +173,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 	if err != nil {
 		mayHaveDeadCookie := Status(err) == http.StatusUnauthorized || errors.Is(err, ErrRequest)
 		if mayHaveDeadCookie && usable == nil { // Another site must not be able to delete a cookie.
-			m.verifier.clearDeadCookies(w.Header(), r, m.places, m.optional)
+			m.verifier.ClearDeadCookies(w.Header(), r, m.places, m.optional)
 		}
 		if m.mapError != nil {
 			err = m.mapError(r, err)
@@ -196,7 +194,7 @@ func (m *middleware) admit(r *http.Request, usable http.Header) (*Verified, erro
 	found, err := m.places.ReadUsable(r, usable)
 	if m.optional && errors.Is(err, ErrNoToken) {
 		if len(found.Others) == 0 {
-			m.verifier.warnOfUnreadToken(r, &m.verifier.middlewareHasWarned)
+			m.verifier.WarnOfUnreadToken(r, &m.verifier.middlewareHasWarned)
 		}
 		return nil, m.verifier.VerifyOthers(r.Context(), found.Others, fresh)
 	}
@@ -247,3 +245,7 @@ func ClaimsFrom[T any](ctx context.Context) (claims T, err error) {
 	}
 	return ClaimsAs[T](v)
 }
+
+// RouteDefaults returns VerifierConfig.Routes, for a middleware of another protocol. The caller must not change the
+// slices.
+func (v *Verifier) RouteDefaults() RouteDefaults { return v.config.Routes }

@@ -28,7 +28,7 @@ func (signed *signedToken) missingClaim() error {
 	requires := func(claim string) bool { return slices.Contains(signed.issuer.RefuseMissing, claim) }
 
 	switch {
-	case (isAccess || isRefresh) && signed.Token.Subject == "" && requires("sub") && !signed.isOfMachine():
+	case (isAccess || isRefresh) && signed.Token.Subject == "" && requires("sub") && !signed.IsOfMachine():
 		return errNoUser
 	case isAccess && !signed.hasIat && requires("iat"):
 		return errNoIat
@@ -38,9 +38,9 @@ func (signed *signedToken) missingClaim() error {
 	return nil
 }
 
-// isOfMachine reports whether v is an access token that names a client, and neither a session nor a user. Many issuers
+// IsOfMachine reports whether v is an access token that names a client, and neither a session nor a user. Many issuers
 // repeat the client in sub, where Auth0 appends "@clients".
-func (v *Verified) isOfMachine() bool {
+func (v *Verified) IsOfMachine() bool {
 	t := &v.Token
 	if t.ClientID == "" || t.Session != "" || v.Type == TypeRefresh {
 		return false

@@ -22,10 +22,10 @@ import (
 // maxKeyLinks limits how many of an issuer's keys get a link.
 const maxKeyLinks = 4
 
-// maxUnlinked limits how many issuers wait for their first links. Further ones get them from renewLinks.
+// maxUnlinked limits how many issuers wait for their first links. Further ones get them from RenewLinks.
 const maxUnlinked = 64
 
-// linkWait limits renewLinks, which a shutdown waits for.
+// linkWait limits RenewLinks, which a shutdown waits for.
 const linkWait = time.Second
 
 func link(handle string, bits uint32) rescind.Key {
@@ -151,8 +151,9 @@ func (v *Verifier) linkFirst(ctx context.Context, issuer string) {
 	}
 }
 
-// renewLinks implements hooks.Verifier.RenewLinks. The next call repeats what has failed.
-func (v *Verifier) renewLinks(ctx context.Context) {
+// RenewLinks stores the records by which a later start recognises a renamed issuer. WatchNames does so every minute,
+// and the owner of a member does so before it stops. The next call repeats what has failed.
+func (v *Verifier) RenewLinks(ctx context.Context) {
 	if !v.keepsLinks() {
 		return
 	}

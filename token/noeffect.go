@@ -9,11 +9,11 @@ import (
 
 	"rescind"
 	"rescind/internal/base/misprint"
-	"rescind/internal/tokens/hooks"
 )
 
-// checkTarget implements hooks.Verifier.CheckTarget. A verifier without issuers, such as a standby's, cannot tell.
-func (v *Verifier) checkTarget(r rescind.Revocation) error {
+// CheckTarget returns an error if the trusted issuers show that r can end no token. The caller stores nothing then. A
+// verifier without issuers, such as a standby's, cannot tell.
+func (v *Verifier) CheckTarget(r rescind.Revocation) error {
 	trust := v.trust.Load()
 	t := trust.names.find(r.Issuer)
 	switch {
@@ -31,7 +31,7 @@ func (v *Verifier) checkTarget(r rescind.Revocation) error {
 	case t.EventsOnly && r.Scope != rescind.ScopeKID && r.Scope != rescind.ScopeIss:
 		return &rescind.InvalidError{Field: "iss", Problem: "is trusted for security events only, so nothing was " +
 			"stored; name the issuer of the access tokens"}
-	case r.Scope == rescind.ScopeKID && t.ignoresKeyID() && !hooks.Of(v).OthersHaveKeys:
+	case r.Scope == rescind.ScopeKID && t.ignoresKeyID() && !v.config.OthersHaveKeys:
 		return &rescind.InvalidError{Field: "scope", Problem: "kid cannot stop the holder of a shared secret or a PEM " +
 			"key, who can write any kid, so nothing was stored; replace that key in the issuer's settings at every node"}
 	}
@@ -49,8 +49,9 @@ func (t *trusted) ignoresKeyID() bool {
 	return set != nil && set.IgnoresKID()
 }
 
-// checkMatch implements hooks.Verifier.CheckMatch.
-func (v *Verifier) checkMatch(key rescind.Key) error {
+// CheckMatch returns an error if the tokens so far show that a record under key matches none. The caller stores the
+// record first, because later tokens may differ.
+func (v *Verifier) CheckMatch(key rescind.Key) error {
 	if key.Scope == rescind.ScopeIss {
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 
 	"rescind"
 	"rescind/internal/protocol/recordfmt"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/token/internal/names"
 )
 
@@ -29,7 +29,7 @@ const settleWait = 5 * time.Second
 
 // naming is the state of a verifier's comparison with its list.
 type naming struct {
-	rules      hooks.NameRules // The field is set before isRequired.
+	rules      issuernames.Rules // The field is set before isRequired.
 	isRequired atomic.Bool
 
 	// isPending is set until the settings have passed the first comparison. No token is accepted meanwhile.
@@ -45,8 +45,9 @@ type naming struct {
 	noticed  sync.Map    // The names that have been sent to unlinked since the last renewal.
 }
 
-// requireNames implements hooks.Verifier.RequireNames.
-func (v *Verifier) requireNames(rules hooks.NameRules) {
+// RequireNames makes the verifier refuse the issuers that would revive a stored revocation. It then accepts no token
+// before CheckNames has passed, and SetIssuers fails for such issuers.
+func (v *Verifier) RequireNames(rules issuernames.Rules) {
 	if v.node.Holdings == nil {
 		return
 	}
@@ -56,8 +57,8 @@ func (v *Verifier) requireNames(rules hooks.NameRules) {
 	v.naming.isRequired.Store(true)
 }
 
-// checkNames implements hooks.Verifier.CheckNames.
-func (v *Verifier) checkNames() error {
+// CheckNames compares the issuers with the list, once. Its error matches ErrNotReady if the caller may retry.
+func (v *Verifier) CheckNames() error {
 	n := &v.naming
 	if !n.isPending.Load() {
 		return nil
@@ -88,9 +89,9 @@ func (v *Verifier) checkNames() error {
 	return nil
 }
 
-// hasPassedNames is checkNames for a caller that cannot return the cause. It logs a refusal once.
+// hasPassedNames is CheckNames for a caller that cannot return the cause. It logs a refusal once.
 func (v *Verifier) hasPassedNames() bool {
-	err := v.checkNames()
+	err := v.CheckNames()
 	if err != nil && !errors.Is(err, ErrNotReady) && !v.naming.isLogged.Swap(true) {
 		v.config.Logger.Error("no token is accepted, because the settings would revive a revoked one", "cause", err.Error())
 	}
@@ -120,7 +121,7 @@ type comparison struct {
 
 	held    map[uint32]rescind.Holding
 	orphans map[uint32]rescind.Holding
-	past    func() hooks.Past
+	past    func() issuernames.Past
 
 	due       []rescind.Revocation // These records make a permitted change safe.
 	dueClaims []claimLinks
@@ -128,7 +129,7 @@ type comparison struct {
 
 func (v *Verifier) newComparison(trust *trust) *comparison {
 	c := &comparison{Verifier: v, trust: trust, held: v.node.Holdings.Holdings()}
-	c.past = func() hooks.Past { return hooks.Past{} }
+	c.past = func() issuernames.Past { return issuernames.Past{} }
 	if recall := v.naming.rules.Recall; recall != nil {
 		c.past = sync.OnceValue(recall)
 	}

@@ -102,8 +102,9 @@ func (s *seen) noteNames(named, standard *rescind.Token) {
 	}
 }
 
-// hasSeenOtherName implements hooks.Verifier.HasSeenOtherName.
-func (v *Verifier) hasSeenOtherName(key rescind.Key) bool {
+// HasSeenOtherName reports whether the settings have named a token's user or session, whichever key revokes,
+// differently from that token's standard claim.
+func (v *Verifier) HasSeenOtherName(key rescind.Key) bool {
 	t := v.trust.Load().names.find(key.Issuer)
 	switch {
 	case t == nil:

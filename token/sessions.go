@@ -14,7 +14,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/tokens/hooks"
 	"rescind/internal/tokens/sessiontoken"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
@@ -31,12 +30,6 @@ var (
 
 	errNewSignerRevoked = errors.New("its signing key is revoked")
 )
-
-func (v *Verifier) shareSessions() {
-	shared := &hooks.Of(v).Sessions
-	shared.VerifyNew = v.verifyNew
-	shared.ForcedRefresh = v.forcedRefreshOf
-}
 
 // readLogin reads sessiontoken.LoginClaim.
 func readLogin(dec *jsontext.Decoder) (rescind.Millis, error) {
@@ -104,8 +97,9 @@ func (s *stream) watchForcedRefresh() (watches []func()) {
 	return watches
 }
 
-// forcedRefreshOf implements sessiontoken.Shared.ForcedRefresh.
-func (v *Verifier) forcedRefreshOf(issuer, user string) rescind.Revocation {
+// ForcedRefresh returns the revocation that makes the present access tokens of a user's sessions count as expired. It
+// has a cutoff only if the issuer is a trusted one. The caller sets the expiry.
+func (v *Verifier) ForcedRefresh(issuer, user string) rescind.Revocation {
 	forced := rescind.Revocation{
 		Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: names.Beside(issuer, forcedRefresh), ID: user},
 	}
@@ -115,8 +109,9 @@ func (v *Verifier) forcedRefreshOf(issuer, user string) rescind.Revocation {
 	return forced
 }
 
-// verifyNew implements sessiontoken.Shared.VerifyNew.
-func (v *Verifier) verifyNew(raw string, isTrial bool) (rescind.Token, error) {
+// VerifyNew checks an access token that package sessions has just signed, and does not cache it. A trial token may lack
+// the claims that the issuer's settings require, and is not looked up in the list.
+func (v *Verifier) VerifyNew(raw string, isTrial bool) (rescind.Token, error) {
 	a, err := v.authenticate(raw)
 	if err != nil {
 		return rescind.Token{}, err
@@ -136,9 +131,12 @@ func (v *Verifier) verifyNew(raw string, isTrial bool) (rescind.Token, error) {
 	return a.Token, err
 }
 
+// SetSessionFinder lets the verifier log out with the opaque refresh tokens of package sessions, which calls it.
+func (v *Verifier) SetSessionFinder(finder sessiontoken.Finder) { v.sessions.Store(&finder) }
+
 // sessionFinder returns nil unless the program runs package sessions.
 func (v *Verifier) sessionFinder() sessiontoken.Finder {
-	if finder := hooks.Of(v).Sessions.Finder.Load(); finder != nil {
+	if finder := v.sessions.Load(); finder != nil {
 		return *finder
 	}
 	return nil

@@ -7,8 +7,8 @@ import (
 	"rescind/token/jwks"
 )
 
-// shareKey implements hooks.Verifier.ShareKey.
-func (v *Verifier) shareKey(a, b string) bool {
+// ShareKey reports whether the two trusted issuers with these names have a key in common.
+func (v *Verifier) ShareKey(a, b string) bool {
 	theirs := v.keysOf(b)
 	return slices.ContainsFunc(v.keysOf(a), func(key *jwks.Key) bool {
 		return slices.ContainsFunc(theirs, func(other *jwks.Key) bool { return reflect.DeepEqual(key.Public, other.Public) })

@@ -2,8 +2,6 @@ package token_test
 
 import (
 	"testing"
-
-	"rescind/internal/tokens/hooks"
 )
 
 func TestShareKey(t *testing.T) {
@@ -13,7 +11,7 @@ func TestShareKey(t *testing.T) {
 		issuerWithSecret("staff", "other"+readersSecret),
 	)
 	for other, want := range map[string]bool{"blog": true, "staff": false, "unknown": false} {
-		if got := hooks.Of(v).ShareKey("shop", other); got != want {
+		if got := v.ShareKey("shop", other); got != want {
 			t.Errorf("shop and %s share a key: %v", other, got)
 		}
 	}

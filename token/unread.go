@@ -61,11 +61,11 @@ func holdsJWT(text string) bool {
 	return found && (strings.Contains(rest, ".eyJ") || strings.Contains(rest, ".."))
 }
 
-// warnOfUnreadToken logs a warning if r, which is about to pass as anonymous, carries a JWT where the middleware does
+// WarnOfUnreadToken logs a warning if r, which is about to pass as anonymous, carries a JWT where the middleware does
 // not look. A handler that reads that JWT itself would accept it after its logout. Clients can repeat the cause at
 // will, so each gRPC interceptor logs the warning once, as do all of a verifier's middlewares together. warned records
 // that.
-func (v *Verifier) warnOfUnreadToken(r *http.Request, warned *atomic.Bool) {
+func (v *Verifier) WarnOfUnreadToken(r *http.Request, warned *atomic.Bool) {
 	if warned.Load() || unreadToken(r) == nil || warned.Swap(true) {
 		return
 	}

@@ -166,3 +166,6 @@ func (v *Verified) Subject() rescind.Revocation {
 	}
 	return r
 }
+
+// HasTimeOfIssue reports whether the token states when it was issued, in iat or in the issuer's IssuedAtClaim.
+func (v *Verified) HasTimeOfIssue() bool { return v.hasIat }

@@ -18,7 +18,6 @@ import (
 	"rescind/internal/logout"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/sessionstore"
-	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 
@@ -67,8 +66,7 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	// The record must outlast every access token. A token from before a change of AccessLifetime may live longer than a
 	// new one, and only its row shows that. If the rows cannot be read, the record is stored and the error is returned.
 	rows, unread := m.store.OfUser(sessionstore.AsLogout(ctx), user)
-	forcedRefresh := hooks.Of(m.guard.Verifier()).Sessions.ForcedRefresh
-	forced := forcedRefresh(m.host.Issuer.Get().Issuer, user)
+	forced := m.guard.Verifier().ForcedRefresh(m.host.Issuer.Get().Issuer, user)
 	until := rescind.MillisOf(forced.IssuedBefore.Add(m.config.AccessLifetime))
 	for _, row := range rows {
 		until = max(until, row.AccessUntil)
@@ -77,7 +75,7 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 
 	request := logout.Request{Revocation: forced, Incomplete: mayMiss, Reason: "refresh forced", Endpoint: endpoint}
 	for _, issuer := range filing.AlsoUnder {
-		forced.Key = forcedRefresh(issuer, user).Key
+		forced.Key = m.guard.Verifier().ForcedRefresh(issuer, user).Key
 		request.Before = append(request.Before, forced)
 	}
 
@@ -146,7 +144,7 @@ func (m *Manager) sign(claims jwt.MapClaims, row sessionstore.Row, isTrial bool)
 		return "", fmt.Errorf("%w: Config.Sign: %w", errNoSignature, err)
 	}
 
-	signed, err := hooks.Of(m.guard.Verifier()).Sessions.VerifyNew(raw, isTrial)
+	signed, err := m.guard.Verifier().VerifyNew(raw, isTrial)
 	hasOwnClaims := signed.Subject == row.User && signed.Session == row.ID && signed.IssuedAt == row.LoggedInAt
 	switch {
 	case err == nil && hasOwnClaims:

@@ -20,8 +20,6 @@ import (
 	"rescind/internal/logout"
 	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/sessionstore"
-	"rescind/internal/tokens/hooks"
-	"rescind/internal/tokens/sessiontoken"
 )
 
 const (
@@ -151,7 +149,7 @@ func (m *Manager) start(ctx context.Context, c Config) (err error) {
 		return errors.New("the guard is closed")
 	}
 
-	hooks.Of(m.guard.Verifier()).Sessions.Finder.Store(new(sessiontoken.Finder(finder{Manager: m})))
+	m.guard.Verifier().SetSessionFinder(finder{Manager: m})
 	if c.Cookie != "" {
 		m.cookiePath = m.cookieOf("", "").Path
 		m.host.AddCookie(c.Cookie, m.clearCookie)

@@ -13,7 +13,7 @@ import (
 	"rescind/guard/sessions"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/sessionstore"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -25,8 +25,8 @@ func (a app) fileBy(filing issuertext.Filing, err error) {
 
 // filingsOfShop are those of a script of the application "shop", before and after that is renamed to "store".
 var filingsOfShop = []issuertext.Filing{
-	{Names: hooks.Names{AlsoUnder: []string{"shop"}}},
-	{Names: hooks.Names{AlsoUnder: []string{"store"}, LiftUnder: []string{"shop"}}},
+	{Names: issuernames.Names{AlsoUnder: []string{"shop"}}},
+	{Names: issuernames.Names{AlsoUnder: []string{"store"}, LiftUnder: []string{"shop"}}},
 }
 
 func TestAScriptsForceRefreshReachesTheNamedAPI(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"rescind/internal/base/rules"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 )
 
 const (
@@ -31,7 +31,7 @@ const (
 type Batch struct {
 	audited, silent *Service
 
-	defaultNames func() hooks.Names // This is NamesOf for the default name. It reads the database only once.
+	defaultNames func() issuernames.Names // This is NamesOf for the default name. It reads the database only once.
 
 	mu            sync.Mutex // guards the fields below
 	narrow, broad int        // logouts that were started
@@ -51,7 +51,7 @@ func (s *Service) NewBatch() *Batch {
 	return &Batch{
 		audited:      s,
 		silent:       &silent,
-		defaultNames: sync.OnceValue(func() hooks.Names { return NamesOf(s, recordfmt.GuardIssuer) }),
+		defaultNames: sync.OnceValue(func() issuernames.Names { return NamesOf(s, recordfmt.GuardIssuer) }),
 		stored:       make(map[rescind.Scope]int),
 	}
 }

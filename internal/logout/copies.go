@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/internal/protocol/recordfmt"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/token"
 )
 
@@ -21,20 +21,20 @@ const copiesEndWithin = DefaultAckTimeout
 // FileUnder makes the service carry req out under further issuer names, which its verifier need not know. Those records
 // are stored first, so the confirmation of req covers them. Without this call, an administrator's request gets its
 // names from NamesOf.
-func FileUnder(req *Request, names hooks.Names) { req.names = &names }
+func FileUnder(req *Request, names issuernames.Names) { req.names = &names }
 
 // FileByToken is FileUnder for an administrator's revocation of a token. That token chooses the application.
 func FileByToken(s *Service, req *Request, t *token.Verified) {
-	if s.verifier == nil || hooks.Of(s.verifier).Readers == nil || req.Issuer != recordfmt.GuardIssuer {
+	if s.verifier == nil || s.verifier.Recorded().Readers == nil || req.Issuer != recordfmt.GuardIssuer {
 		return
 	}
 
 	var iss string
 	_ = json.Unmarshal(t.Claim("iss"), &iss) // A claim that is missing or is no string gives "".
 	const isVouched = false
-	readers, err := hooks.Of(s.verifier).Readers(iss, isVouched)
+	readers, err := s.verifier.Recorded().Readers(iss, isVouched)
 
-	var names hooks.Names
+	var names issuernames.Names
 	if err != nil {
 		names.Doubts = []string{"The token may still pass, because " + err.Error() + "."}
 	}
@@ -47,13 +47,13 @@ func FileByToken(s *Service, req *Request, t *token.Verified) {
 }
 
 // NamesOf returns the other names that matter to an administrator's request about issuer. It may read the database.
-func NamesOf(s *Service, issuer string) hooks.Names {
+func NamesOf(s *Service, issuer string) issuernames.Names {
 	if s.verifier == nil {
-		return hooks.Names{}
+		return issuernames.Names{}
 	}
-	recorded := hooks.Of(s.verifier).Recorded.Load()
-	if recorded == nil {
-		return hooks.Names{}
+	recorded := s.verifier.Recorded()
+	if recorded.NamesOf == nil {
+		return issuernames.Names{}
 	}
 	return recorded.NamesOf(s.ownName(issuer))
 }

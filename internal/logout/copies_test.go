@@ -14,7 +14,7 @@ import (
 
 	"rescind"
 	"rescind/internal/protocol/nodeapi"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -38,7 +38,7 @@ func TestARequestAppliesUnderItsOtherNames(t *testing.T) {
 			{Reinstate, time.Second, rescind.Valid},
 		} {
 			req := Request{Revocation: rescind.Revocation{Key: own}, Action: step.action}
-			FileUnder(&req, hooks.Names{AlsoUnder: []string{"app"}})
+			FileUnder(&req, issuernames.Names{AlsoUnder: []string{"app"}})
 			_, err := s.Revoke(t.Context(), req)
 
 			lookup := rescind.Token{Issuer: "app", Subject: "ada", IssuedAt: rescind.MillisOf(time.Now().Add(step.issued))}
@@ -91,11 +91,11 @@ type namesRig struct {
 	*testing.T
 	*Service
 	list  *slowNode
-	names hooks.Names
+	names issuernames.Names
 	reads int
 }
 
-func withNames(t *testing.T, names hooks.Names, test func(*namesRig)) {
+func withNames(t *testing.T, names issuernames.Names, test func(*namesRig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &namesRig{T: t, list: &slowNode{Node: rescindtest.NewNode(time.Now)}, names: names}
 		verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{Checker: r.list, MaxLifetime: time.Hour})
@@ -103,7 +103,7 @@ func withNames(t *testing.T, names hooks.Names, test func(*namesRig)) {
 			t.Fatal(err)
 		}
 		defer verifier.Close()
-		hooks.Of(verifier).Recorded.Store(&hooks.Recorded{NamesOf: func(string) hooks.Names {
+		verifier.SetRecorded(token.Recorded{NamesOf: func(string) issuernames.Names {
 			r.reads++
 			return r.names
 		}})
@@ -139,8 +139,9 @@ func (r *namesRig) store(issuer string) {
 	}
 }
 
-func neighbour(name string, mayHoldCopy, isRival bool) hooks.Names {
-	return hooks.Names{Neighbours: []hooks.Neighbour{{Name: name, MayHoldCopy: mayHoldCopy, IsRival: isRival}}}
+func neighbour(name string, mayHoldCopy, isRival bool) issuernames.Names {
+	other := issuernames.Neighbour{Name: name, MayHoldCopy: mayHoldCopy, IsRival: isRival}
+	return issuernames.Names{Neighbours: []issuernames.Neighbour{other}}
 }
 
 func TestADecisionActsOnTheCopiesOfABan(t *testing.T) {
@@ -180,7 +181,7 @@ func TestADecisionActsOnTheCopiesOfABan(t *testing.T) {
 }
 
 func TestCopiesEndTogetherAtASlowNode(t *testing.T) {
-	withNames(t, hooks.Names{AlsoUnder: []string{"shop"}}, func(r *namesRig) {
+	withNames(t, issuernames.Names{AlsoUnder: []string{"shop"}}, func(r *namesRig) {
 		r.list.delay = 2 * copiesEndWithin
 		r.ask(about("app", Suspend))
 		if end := r.endOf("app", "ada"); end.IsZero() || !end.Equal(r.endOf("shop", "ada")) {
@@ -190,7 +191,7 @@ func TestCopiesEndTogetherAtASlowNode(t *testing.T) {
 }
 
 func TestALiftUnderAnotherNameIsNoEmptyLift(t *testing.T) {
-	withNames(t, hooks.Names{LiftUnder: []string{"shop"}}, func(r *namesRig) {
+	withNames(t, issuernames.Names{LiftUnder: []string{"shop"}}, func(r *namesRig) {
 		if warnings := r.ask(about("app", Reinstate)); warnings != nodeapi.WasNotSuspended {
 			r.Errorf("without a ban, the warnings are %q", warnings)
 		}
@@ -203,7 +204,7 @@ func TestALiftUnderAnotherNameIsNoEmptyLift(t *testing.T) {
 }
 
 func TestAnAdministratorsRevocationUnderTheDefaultNameIsCopied(t *testing.T) {
-	withNames(t, hooks.Names{AlsoUnder: []string{"shop"}, Doubts: []string{"a doubt"}}, func(r *namesRig) {
+	withNames(t, issuernames.Names{AlsoUnder: []string{"shop"}, Doubts: []string{"a doubt"}}, func(r *namesRig) {
 		batch := r.NewBatch()
 		for _, key := range []rescind.Key{
 			{Scope: rescind.ScopeSub, Issuer: "app", ID: "ada"},
@@ -227,7 +228,7 @@ func TestAnAdministratorsRevocationUnderTheDefaultNameIsCopied(t *testing.T) {
 }
 
 func TestOtherRevocationsReadNoNames(t *testing.T) {
-	withNames(t, hooks.Names{}, func(r *namesRig) {
+	withNames(t, issuernames.Names{}, func(r *namesRig) {
 		r.store("app")
 		ownLogout := about("app", Revoke)
 		ownLogout.Protocol = Session
@@ -240,7 +241,7 @@ func TestOtherRevocationsReadNoNames(t *testing.T) {
 }
 
 func TestARevokedTokenChoosesItsApplication(t *testing.T) {
-	withNames(t, hooks.Names{AlsoUnder: []string{"blog"}}, func(r *namesRig) {
+	withNames(t, issuernames.Names{AlsoUnder: []string{"blog"}}, func(r *namesRig) {
 		secret := []byte("the secret of an API without a name")
 		unnamed := token.TrustedIssuer{Issuer: "app", AllowAnyIss: true, Algorithms: []string{"HS256"}, HS256Secret: secret}
 		claims := jwt.MapClaims{"iss": "shop", "jti": "1", "exp": time.Now().Add(time.Minute).Unix()}
@@ -252,9 +253,11 @@ func TestARevokedTokenChoosesItsApplication(t *testing.T) {
 		if err != nil {
 			r.Fatal(err)
 		}
-		hooks.Of(r.verifier).Readers = func(iss string, _ bool) ([]token.TrustedIssuer, error) {
+		recorded := r.verifier.Recorded()
+		recorded.Readers = func(iss string, _ bool) ([]token.TrustedIssuer, error) {
 			return []token.TrustedIssuer{{Issuer: "app"}, {Issuer: iss}}, errors.New("a doubt")
 		}
+		r.verifier.SetRecorded(recorded)
 
 		req := Request{Revocation: verified.This(), Protocol: Administrator}
 		FileByToken(r.Service, &req, verified)

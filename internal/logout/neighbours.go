@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind/internal/protocol/recordfmt"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 )
 
 // warningsOfNeighbours is WarningsOf for a suspension or a reinstatement that has just been stored.
@@ -25,7 +25,7 @@ func (s *Service) warningsOfNeighbours(req Request) []string {
 
 // WarningsOf returns the doubts of names, and a warning for each neighbour under which a user's suspension ends at
 // another time than end. The zero time means that the user is not suspended.
-func WarningsOf(s *Service, names hooks.Names, user string, end time.Time) []string {
+func WarningsOf(s *Service, names issuernames.Names, user string, end time.Time) []string {
 	warnings := slices.Clone(names.Doubts)
 	for _, neighbour := range names.Neighbours {
 		theirs := s.endOf(neighbour.Name, user)
@@ -46,7 +46,7 @@ func WarningsOf(s *Service, names hooks.Names, user string, end time.Time) []str
 }
 
 // warningsOfRevocation returns the doubts of a revocation, and a warning for each rival that it misses.
-func warningsOfRevocation(names hooks.Names) []string {
+func warningsOfRevocation(names issuernames.Names) []string {
 	warnings := slices.Clone(names.Doubts)
 	for _, neighbour := range names.Neighbours {
 		if neighbour.IsRival && !slices.Contains(names.AlsoUnder, neighbour.Name) {

@@ -11,7 +11,7 @@ import (
 
 	"rescind"
 	"rescind/internal/protocol/nodeapi"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/rescindtest"
 )
 
@@ -120,7 +120,7 @@ func TestADecisionIsConfirmedOnlyWithAllItsRecords(t *testing.T) {
 				req.Before = []rescind.Revocation{session("refresh")}
 			}
 			if c.hasCopy {
-				FileUnder(&req, hooks.Names{AlsoUnder: []string{"app"}})
+				FileUnder(&req, issuernames.Names{AlsoUnder: []string{"app"}})
 			}
 			if c.hasAliasBan {
 				former := rescind.Suspension{Issuer: "former", Subject: req.ID}

@@ -36,7 +36,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"rescind/internal/base/problem"
-	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 
@@ -111,7 +110,8 @@ func newGuard(v *token.Verifier, opts []Option) *guard {
 		panic("tokengrpc: an interceptor needs a Verifier, and got nil")
 	}
 	g := &guard{verifier: v, verify: v.VerifyFresh}
-	g.places, g.origins = hooks.Of(v).Places, hooks.Of(v).TrustedOrigins
+	defaults := v.RouteDefaults()
+	g.places, g.origins = defaults.TokenFrom, defaults.TrustedOrigins
 	for _, o := range opts {
 		o(g)
 	}
@@ -139,7 +139,7 @@ func (g *guard) admit(ctx context.Context) (context.Context, bearer, error) {
 		found, err := g.extract(ctx)
 		if g.optional && errors.Is(err, token.ErrNoToken) {
 			if len(found.Others) == 0 {
-				hooks.Of(g.verifier).WarnOfUnread(requestOf(ctx), &g.warned)
+				g.verifier.WarnOfUnreadToken(requestOf(ctx), &g.warned)
 			}
 			return nil, g.verifier.VerifyOthers(ctx, found.Others, g.fresh)
 		}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"rescind/internal/protocol/recordfmt"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 )
 
 // doubt is the warning of an admin API in a case in which a method returns an error.
@@ -12,9 +12,9 @@ var doubt = fmt.Sprintf("This program has no issuer name, and has used only the 
 	"application may not look up. Set guard.Config.Issuer.Issuer to the application's value.", recordfmt.GuardIssuer)
 
 // Unread returns the names of an administrator's request at a node that could not read rescind_settings.
-func Unread() hooks.Names {
-	return hooks.Names{Doubts: []string{"This node could not read rescind_settings, and so cannot tell whether the " +
-		"application has a second issuer name. Repeat the request."}}
+func Unread() issuernames.Names {
+	return issuernames.Names{Doubts: []string{"This node could not read rescind_settings, and so cannot tell " +
+		"whether the application has a second issuer name. Repeat the request."}}
 }
 
 // FileForAdmin decides how the admin API of a guard files a request that names the guard's issuer. A method assumes
@@ -28,7 +28,7 @@ func Unread() hooks.Names {
 //	has seen none otherwise                    the same names as a script
 //
 // Where a method would return an error, the request is stored under the default name alone, and gets a warning.
-func FileForAdmin(l Logout, table Table) hooks.Names {
+func FileForAdmin(l Logout, table Table) issuernames.Names {
 	names := table.NamesOf(l.Own.Issuer)
 	if !IsUnnamed(l.Own) {
 		return names

@@ -12,7 +12,7 @@ import (
 
 	"rescind"
 	"rescind/internal/storage/issuerrow"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/token"
 )
 
@@ -54,7 +54,7 @@ type sides struct {
 	own    []Entry
 	parent []token.TrustedIssuer
 
-	shareKey func(a, b string) bool // This is hooks.Verifier.ShareKey of the follower's verifier.
+	shareKey func(a, b string) bool // This is token.Verifier.ShareKey of the follower's verifier.
 }
 
 // NewComparison returns a Comparison that knows neither side yet.
@@ -72,8 +72,7 @@ func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
 	}
 
 	if verifier != nil {
-		hooks.Of(verifier).CheckParentLooksUp.Store(new(c.checkParentLooksUp))
-		hooks.Of(verifier).Recorded.Store(&hooks.Recorded{NamesOf: c.namesOf})
+		verifier.SetRecorded(token.Recorded{NamesOf: c.namesOf, CheckParentLooksUp: c.checkParentLooksUp})
 	}
 
 	c.mu.Lock()
@@ -81,7 +80,7 @@ func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
 	c.verifier = verifier
 	c.sides.own = own
 	if verifier != nil {
-		c.sides.shareKey = hooks.Of(verifier).ShareKey
+		c.sides.shareKey = verifier.ShareKey
 	}
 	c.applyLocked()
 }
@@ -110,9 +109,9 @@ func (c *Comparison) SetParent(texts map[string]string) {
 	}
 }
 
-// namesOf implements hooks.Recorded.NamesOf with the parent's issuers. A parent states no secrets, so none is known to
+// namesOf implements token.Recorded.NamesOf with the parent's issuers. A parent states no secrets, so none is known to
 // differ.
-func (c *Comparison) namesOf(issuer string) hooks.Names {
+func (c *Comparison) namesOf(issuer string) issuernames.Names {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var table Table
@@ -134,7 +133,7 @@ func withoutTentative(texts map[string]string) map[string]string {
 
 func (c *Comparison) applyLocked() {
 	if c.verifier != nil && len(c.sides.parent) > 0 {
-		hooks.Of(c.verifier).Inherit(c.sides.complete)
+		c.verifier.Inherit(c.sides.complete)
 	}
 
 	if conflict := c.sides.conflict(); fmt.Sprint(conflict) != fmt.Sprint(c.Conflict()) {
@@ -166,7 +165,7 @@ func (c *Comparison) Conflict() error {
 func (c *Comparison) checkParentLooksUp(key rescind.Key) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.sides.checkParentLooksUp(key, hooks.Of(c.verifier).HasSeenOtherName(key))
+	return c.sides.checkParentLooksUp(key, c.verifier.HasSeenOtherName(key))
 }
 
 // Differences describes the other settings by which the two sides may judge a token differently, and any recent change

@@ -9,7 +9,6 @@ import (
 
 	"rescind"
 	"rescind/internal/protocol/offline"
-	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 
@@ -95,7 +94,7 @@ func TestASecondIssuerWithItsOwnKeyIsNoConcernOfTheParent(t *testing.T) {
 
 			s := sides{
 				own: []Entry{{TrustedIssuer: login}, {TrustedIssuer: second}}, parent: []issuer{parent},
-				shareKey: hooks.Of(verifier).ShareKey,
+				shareKey: verifier.ShareKey,
 			}
 			scopes := rescind.Scopes()
 			fails := slices.ContainsFunc(scopes[:], func(scope rescind.Scope) bool {

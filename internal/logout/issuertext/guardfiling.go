@@ -11,7 +11,7 @@ import (
 
 	"rescind/internal/base/problem"
 	"rescind/internal/protocol/recordfmt"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/token"
 )
 
@@ -42,7 +42,7 @@ type Logout struct {
 
 // Filing is what the recorded settings add to a logout, which is always stored under the guard's own name.
 type Filing struct {
-	hooks.Names
+	issuernames.Names
 
 	// Readers are the settings of the replicas that must see the logout of a token. Each has the name under which those
 	// replicas find the logout.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"rescind/internal/protocol/recordfmt"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/token"
 )
 
@@ -16,13 +16,13 @@ func unrecorded(issuer token.TrustedIssuer) recorded {
 }
 
 // NamesOf returns the names of a request that is stored only under issuer.
-func (t Table) NamesOf(issuer string) hooks.Names {
-	return hooks.Names{Neighbours: t.Neighbours(issuer)}
+func (t Table) NamesOf(issuer string) issuernames.Names {
+	return issuernames.Names{Neighbours: t.Neighbours(issuer)}
 }
 
 // Neighbours pairs the default name with each application's name, and an application's name with its former ones. Two
 // named applications are no neighbours, and neither are rows whose secrets are known to differ.
-func (t Table) Neighbours(issuer string) (all []hooks.Neighbour) {
+func (t Table) Neighbours(issuer string) (all []issuernames.Neighbour) {
 	if _, isRecorded := t.find(recordfmt.GuardIssuer); !isRecorded { // A script files under that name without a row.
 		t = append(slices.Clip(t), unrecorded(token.TrustedIssuer{Issuer: recordfmt.GuardIssuer, AllowAnyIss: true}))
 	}
@@ -40,7 +40,7 @@ func (t Table) Neighbours(issuer string) (all []hooks.Neighbour) {
 		}
 
 		mayShareSecret := own.hasSecret && row.hasSecret
-		all = append(all, hooks.Neighbour{
+		all = append(all, issuernames.Neighbour{
 			Name:        row.Issuer,
 			MayHoldCopy: isOneUnnamed,
 			IsRival:     row.isProven() && mayShareSecret && !row.lists(issuer),
@@ -49,7 +49,7 @@ func (t Table) Neighbours(issuer string) (all []hooks.Neighbour) {
 	return all
 }
 
-// HarmlessTo implements hooks.Recorded.Harmless for a node with the issuer own.
+// HarmlessTo implements token.Recorded.Harmless for a node with the issuer own.
 //
 // A guard without a name calls this only before its first token, whose iss may be any name that shares its secret.
 // For any other node, the records under the default name are copies from scripts, unless that name has a row. An

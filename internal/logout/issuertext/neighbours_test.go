@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/token"
 )
 
 // describe marks a name that may hold a copy with =, and a rival with !.
-func describe(neighbours []hooks.Neighbour) string {
+func describe(neighbours []issuernames.Neighbour) string {
 	var words []string
 	for _, neighbour := range neighbours {
 		word := neighbour.Name

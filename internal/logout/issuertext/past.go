@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"rescind/internal/protocol/recordfmt"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/token"
 )
 
@@ -15,7 +15,7 @@ import (
 //	has no name                             are its application's, because it may be a script
 //	has no name with a proven row           are former names
 //	has such a name                         are other applications' or a script's, unless they list the guard's name
-func (t Table) PastOf(own token.TrustedIssuer) (past hooks.Past) {
+func (t Table) PastOf(own token.TrustedIssuer) (past issuernames.Past) {
 	if IsUnnamed(own) {
 		past.IsEstablished = true
 		past.IsHelper = t.has(func(row recorded) bool {

@@ -9,7 +9,7 @@ import (
 
 	"rescind/internal/server/admin"
 	"rescind/internal/testing/apitest"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/token"
 )
 
@@ -17,8 +17,8 @@ func TestALookUpCoversTheApplicationsOtherNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := apitest.NewSuspensionRig(t)
 		trust(t, r)
-		var names hooks.Names
-		hooks.Of(r.Config.Verifier).Recorded.Store(&hooks.Recorded{NamesOf: func(string) hooks.Names { return names }})
+		var names issuernames.Names
+		r.Config.Verifier.SetRecorded(token.Recorded{NamesOf: func(string) issuernames.Names { return names }})
 		lookUp := func(user string) admin.SubjectExplanation {
 			return apitest.Decode[admin.SubjectExplanation](t, r.Post("/v1/explain", `{"sub":"`+user+`"}`).Body)
 		}
@@ -30,7 +30,7 @@ func TestALookUpCoversTheApplicationsOtherNames(t *testing.T) {
 		apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"sub","id":"bob","iss":"shop"}`), http.StatusCreated)
 
 		trust(t, r, token.TrustedIssuer{Issuer: apitest.Issuer, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret})
-		names = hooks.Names{Neighbours: []hooks.Neighbour{{Name: "shop"}}}
+		names = issuernames.Names{Neighbours: []issuernames.Neighbour{{Name: "shop"}}}
 		if got := lookUp("alice"); got.Suspended || !strings.Contains(strings.Join(got.Warnings, " "), `"shop"`) {
 			t.Errorf("beside a neighbour, the answer is %+v", got)
 		}

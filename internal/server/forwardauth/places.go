@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"rescind/internal/network/crosssite"
-	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 
@@ -67,7 +66,7 @@ func (a *Authorizer) withDeadCookies(err error, r *http.Request, termsOf func() 
 	}
 	terms, _ := termsOf()
 	dead, original := &deadCookies{err, http.Header{}}, &http.Request{Header: h, URL: originalURL(h)}
-	hooks.Of(a.Verifier).ClearDead(dead.header, original, a.forwardedPlaces(), terms.Optional)
+	a.Verifier.ClearDeadCookies(dead.header, original, a.forwardedPlaces(), terms.Optional)
 	return dead
 }
 

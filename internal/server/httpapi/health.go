@@ -10,7 +10,6 @@ import (
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 	"rescind/internal/server/wire"
-	"rescind/internal/tokens/hooks"
 )
 
 // Drain prepares for shutdown. From then on /readyz answers 503, so that load balancers send requests elsewhere
@@ -90,7 +89,7 @@ func (a *API) readiness(st cluster.Status) readiness {
 		ready.fail("this node can verify no token, because it has not fetched the keys of any issuer; if this " +
 			"persists, see the log and check that the node can reach the issuers")
 	}
-	if st.Ready && hooks.Of(a.cfg.Verifier).CheckNames() != nil {
+	if st.Ready && a.cfg.Verifier.CheckNames() != nil {
 		ready.fail("the issuers have not passed their comparison with the stored revocations; see the log")
 	}
 	if a.draining.Load() {

@@ -6,7 +6,6 @@ import (
 	"rescind/internal/base/telemetry/promtable"
 	"rescind/internal/server/diagnosis"
 	"rescind/internal/server/provider"
-	"rescind/internal/tokens/hooks"
 	"rescind/internal/tokens/rotation"
 )
 
@@ -40,7 +39,7 @@ func (a *API) revocationWarnings() (all []diagnosis.RevocationWarning) {
 	for _, w := range a.logout.Warnings.Lasting(time.Now()) {
 		all = append(all, diagnosis.RevocationWarning(w))
 	}
-	if skips := hooks.Of(a.cfg.Verifier).Rotations.Skips(time.Now()); skips > 0 {
+	if skips := a.cfg.Verifier.SkippedRotations().Skips(time.Now()); skips > 0 {
 		all = append(all, diagnosis.RevocationWarning{Warning: rotation.Skipped, Revocations: skips})
 	}
 	return all

@@ -3,7 +3,6 @@ package sessiontoken
 
 import (
 	"strings"
-	"sync/atomic"
 
 	"rescind"
 	"rescind/internal/base/problem"
@@ -71,18 +70,4 @@ type Finder interface {
 	// CheckUnknownIssuer returns an error if a token, whose issuer the verifier does not know, names a session that may
 	// be live. Replicas that have renamed the issuer mint such tokens.
 	CheckUnknownIssuer(accessToken string) error
-}
-
-// Shared is the part of a token.Verifier that package sessions needs.
-type Shared struct {
-	// VerifyNew checks an access token that has just been signed, and does not cache it. A trial token may lack the
-	// claims that the issuer's settings require, and is not looked up in the list.
-	VerifyNew func(raw string, isTrial bool) (rescind.Token, error)
-
-	// ForcedRefresh returns the revocation that makes the present access tokens of a user's sessions count as expired.
-	// It has a cutoff only if the issuer is a trusted one. The caller sets the expiry.
-	ForcedRefresh func(issuer, user string) rescind.Revocation
-
-	// Finder lets the verifier log out with a refresh token. It is nil until package sessions sets it.
-	Finder atomic.Pointer[Finder]
 }

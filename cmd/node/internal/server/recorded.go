@@ -7,7 +7,7 @@ import (
 
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/issuerrow"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
 	"rescind/token"
@@ -46,7 +46,7 @@ func (s *Service) recordSettings(ctx context.Context, c *config.Config) {
 	s.recordEntriesLocked(ctx)
 }
 
-// recordCheckedSettings implements hooks.NameRules.OnPass.
+// recordCheckedSettings implements issuernames.Rules.OnPass.
 func (s *Service) recordCheckedSettings(ctx context.Context) {
 	s.entries.mu.Lock()
 	defer s.entries.mu.Unlock()
@@ -73,8 +73,8 @@ func (s *Service) consultRecordedSettings() {
 	}
 
 	recorded := issuertext.NewRecorded(reader)
-	hooks.Of(s.verifier).Recorded.Store(&hooks.Recorded{
-		NamesOf: func(issuer string) hooks.Names {
+	s.verifier.SetRecorded(token.Recorded{
+		NamesOf: func(issuer string) issuernames.Names {
 			const mayUseLastRead = true
 			table, err := recorded.Read(mayUseLastRead)
 			if err != nil {

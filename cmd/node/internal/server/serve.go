@@ -18,7 +18,7 @@ import (
 	"rescind/cmd/node/internal/tracing"
 	"rescind/internal/replica"
 	"rescind/internal/server/httpapi"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
 	"rescind/token"
@@ -127,7 +127,7 @@ func assemble(
 	if err := s.startTokenParts(cfg, &api); err != nil {
 		return nil, err
 	}
-	hooks.Of(s.verifier).RequireNames(hooks.NameRules{OnPass: s.recordCheckedSettings})
+	s.verifier.RequireNames(issuernames.Rules{OnPass: s.recordCheckedSettings})
 	s.recordSettings(ctx, cfg)
 	s.consultRecordedSettings()
 	api.Rooms = s.limits.stats

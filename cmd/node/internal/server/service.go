@@ -18,7 +18,6 @@ import (
 	"rescind/internal/base/retry"
 	"rescind/internal/replica"
 	"rescind/internal/server/httpapi"
-	"rescind/internal/tokens/hooks"
 	"rescind/internal/wiring/startup"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
@@ -190,7 +189,7 @@ func (s *Service) Run(ctx context.Context, hangup <-chan os.Signal) error {
 		if s.reloader != nil {
 			retry.PauseUnless(context.Background(), s.reloader.config().Shutdown.Delay, s.node.Failed())
 		}
-		hooks.Of(s.verifier).RenewLinks(background)
+		s.verifier.RenewLinks(background)
 	case <-s.node.Failed():
 		cause = s.node.Err()
 	case cause = <-refused:

@@ -16,7 +16,7 @@ import (
 	"rescind/cluster/drivers"
 	"rescind/internal/base/retry"
 	"rescind/internal/storage/sqllog"
-	"rescind/internal/tokens/hooks"
+	"rescind/internal/tokens/issuernames"
 	"rescind/internal/wiring/config"
 	"rescind/token"
 	tokenissuer "rescind/token/issuer"
@@ -32,7 +32,7 @@ var ErrNotCompared = errors.New("the settings are good, but the start may still 
 // checkNames returns the error that must stop a ready node, or nil once its issuers have passed or ctx has ended.
 func (s *Service) checkNames(ctx context.Context) error {
 	for {
-		err := hooks.Of(s.verifier).CheckNames()
+		err := s.verifier.CheckNames()
 		if !errors.Is(err, token.ErrNotReady) {
 			return aboutIssuers(err)
 		}
@@ -149,8 +149,8 @@ func compareIssuers(cfg *config.Config, list token.Checker) error {
 	defer verifier.Close()
 
 	// The issuers are only prepared, as in a reload from none, so that no key is fetched.
-	hooks.Of(verifier).RequireNames(hooks.NameRules{OnlyReads: true})
-	if err := hooks.Of(verifier).CheckNames(); err != nil {
+	verifier.RequireNames(issuernames.Rules{OnlyReads: true})
+	if err := verifier.CheckNames(); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotCompared, err)
 	}
 	_, err = verifier.PrepareIssuers(issuers)

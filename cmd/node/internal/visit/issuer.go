@@ -12,7 +12,6 @@ import (
 	"rescind/internal/protocol/offline"
 	"rescind/internal/storage/sqldb"
 	"rescind/internal/storage/sqllog"
-	"rescind/internal/tokens/hooks"
 	"rescind/token"
 )
 
@@ -89,14 +88,14 @@ func newVerifier(ctx context.Context, row sqllog.Settings, node token.Checker) (
 	issuer.HS256Secret = []byte(rand.Text() + rand.Text()) // A verifier needs a key. This one has signed nothing.
 
 	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
-		Issuers:     []token.TrustedIssuer{issuer},
-		Checker:     node,
-		MaxLifetime: row.Lifetime,
-		Logger:      slog.New(slog.DiscardHandler),
+		Issuers:        []token.TrustedIssuer{issuer},
+		Checker:        node,
+		MaxLifetime:    row.Lifetime,
+		OthersHaveKeys: !issuertext.HasSecret(row.Claims),
+		Logger:         slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		return nil, sqldb.Unfit("the settings in rescind_settings are invalid: " + err.Error())
 	}
-	hooks.Of(verifier).OthersHaveKeys = !issuertext.HasSecret(row.Claims)
 	return verifier, nil
 }

@@ -23,7 +23,7 @@ import (
 	"rescind/internal/server/admin"
 	"rescind/internal/storage/issuerrow"
 	"rescind/internal/storage/sqllog"
-	"rescind/internal/tokens/hooks"
+	"rescind/token"
 )
 
 // Config names a list, and the issuer that the request is about.
@@ -79,7 +79,7 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 	}
 
 	table := issuertext.TableOf(&issuerrow.Snapshot{Rows: rows, Fingerprints: row.Fingerprints})
-	hooks.Of(verifier).Recorded.Store(&hooks.Recorded{NamesOf: table.NamesOf})
+	verifier.SetRecorded(token.Recorded{NamesOf: table.NamesOf})
 	endpoints := newEndpoints(node, verifier, row, renameWarnings(rows, row), cfg.Audit)
 	return &List{node: node, endpoints: endpoints}, nil
 }

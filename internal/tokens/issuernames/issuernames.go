@@ -1,17 +1,8 @@
-package hooks
+// Package issuernames describes the other names that an issuer has, or had, on a shared list. A verifier, the logouts
+// and the readers of rescind_settings exchange these values.
+package issuernames
 
 import "context"
-
-// Recorded is what a node knows of the other programs on its list: a member from rescind_settings, and a follower from
-// its parent. Both functions are safe for concurrent use.
-type Recorded struct {
-	// NamesOf returns the names that matter to an administrator's request about issuer. It may read the database.
-	NamesOf func(issuer string) Names
-
-	// Harmless returns issuer names that the node's settings lack, and whose records need no warning. It does no I/O.
-	// It is nil at a follower, which cannot tell a script's copies from the records of a former name, and in a command.
-	Harmless func() []string
-}
 
 // Names are the issuer names, besides its own, that matter to a request. The zero value means that there are none.
 type Names struct {
@@ -35,8 +26,8 @@ type Neighbour struct {
 	IsRival bool
 }
 
-// NameRules make a verifier refuse the settings that would revive a stored revocation.
-type NameRules struct {
+// Rules make a verifier refuse the settings that would revive a stored revocation.
+type Rules struct {
 	// Recall returns what the application's database says about the verifier's only issuer. It may read that database.
 	// It is nil except at a guard that owns a member.
 	Recall func() Past

@@ -5,14 +5,8 @@ import (
 	"time"
 )
 
-// Shared is the part of a token.Verifier that a guard and the admin API need for rotations.
-type Shared struct {
-	// Repeats has the guard's Grace and RetryUntilUsed. The guard sets it before the verifier is shared.
-	Repeats Options
-
-	// ErrRetired is the error with which the verifier refuses a retired token.
-	ErrRetired error
-
+// SkipCount counts the rotations that have not retired their token. It is safe for concurrent use.
+type SkipCount struct {
 	mu        sync.Mutex // guards the fields below
 	skipped   uint64
 	skippedAt time.Time
@@ -25,7 +19,7 @@ const Skipped = "Rotate has accepted refresh tokens without retiring them."
 const skipsLastFor = 15 * time.Minute
 
 // NoteSkip counts a rotation that has not retired its token for lack of capacity, and returns the result of Skips.
-func (s *Shared) NoteSkip(now time.Time) uint64 {
+func (s *SkipCount) NoteSkip(now time.Time) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.skipped = s.skipsLocked(now) + 1
@@ -34,13 +28,13 @@ func (s *Shared) NoteSkip(now time.Time) uint64 {
 }
 
 // Skips returns how many rotations have been skipped since the problem began, or 0 if none was skipped lately.
-func (s *Shared) Skips(now time.Time) uint64 {
+func (s *SkipCount) Skips(now time.Time) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.skipsLocked(now)
 }
 
-func (s *Shared) skipsLocked(now time.Time) uint64 {
+func (s *SkipCount) skipsLocked(now time.Time) uint64 {
 	if now.Sub(s.skippedAt) > skipsLastFor {
 		return 0
 	}
