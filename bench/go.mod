@@ -2,7 +2,10 @@ module rescind/bench
 
 go 1.26.0
 
-replace rescind => ../
+replace (
+	rescind => ../
+	rescind/internal/server/extauthz => ../internal/server/extauthz
+)
 
 require (
 	github.com/FastFilter/xorfilter v0.4.1
@@ -28,9 +31,8 @@ require (
 	google.golang.org/grpc v1.85.1
 	google.golang.org/protobuf v1.36.12
 	rescind v0.0.0
+	rescind/internal/server/extauthz v0.0.0
 )
-
-require google.golang.org/genproto v0.0.0-20230530153820-e85fd2cbaebc // indirect
 
 require (
 	codeberg.org/go-fonts/liberation v0.5.0 // indirect
@@ -99,8 +101,6 @@ require (
 	golang.org/x/sys v0.50.0 // indirect
 	golang.org/x/text v0.43.0 // indirect
 	golang.org/x/time v0.16.0 // indirect
+	google.golang.org/genproto v0.0.0-20230530153820-e85fd2cbaebc // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261104224025-d1e00e9f33ab // indirect
-	rescind/internal/server/extauthz v0.0.0
 )
-
-replace rescind/internal/server/extauthz => ../internal/server/extauthz

@@ -2,7 +2,11 @@ module rescind/cmd
 
 go 1.26.0
 
-replace rescind => ../
+replace (
+	rescind => ../
+	rescind/internal/server/extauthz => ../internal/server/extauthz
+	rescind/token/tokengrpc => ../token/tokengrpc
+)
 
 require (
 	github.com/envoyproxy/go-control-plane/envoy v1.40.0
@@ -11,6 +15,7 @@ require (
 	github.com/go-sql-driver/mysql v1.11.0
 	github.com/golang-jwt/jwt/v5 v5.3.1
 	github.com/jackc/pgx/v5 v5.12.0
+	github.com/nats-io/nats-server/v2 v2.15.3
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.1.0
 	go.opentelemetry.io/otel v1.47.0
@@ -24,9 +29,9 @@ require (
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261104224025-d1e00e9f33ab
 	google.golang.org/grpc v1.85.1
 	rescind v0.0.0
+	rescind/internal/server/extauthz v0.0.0
+	rescind/token/tokengrpc v0.0.0
 )
-
-require google.golang.org/genproto v0.0.0-20230530153820-e85fd2cbaebc // indirect
 
 require (
 	filippo.io/edwards25519 v1.2.0 // indirect
@@ -77,7 +82,6 @@ require (
 	github.com/minio/minlz v1.0.1-0.20250507153514-87eb42fe8882 // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
 	github.com/nats-io/jwt/v2 v2.8.3 // indirect
-	github.com/nats-io/nats-server/v2 v2.15.3
 	github.com/nats-io/nats.go v1.56.0 // indirect
 	github.com/nats-io/nkeys v0.4.17 // indirect
 	github.com/nats-io/nuid v1.0.1 // indirect
@@ -99,12 +103,7 @@ require (
 	golang.org/x/sys v0.50.0 // indirect
 	golang.org/x/text v0.43.0 // indirect
 	golang.org/x/time v0.16.0 // indirect
+	google.golang.org/genproto v0.0.0-20230530153820-e85fd2cbaebc // indirect
 	google.golang.org/genproto/googleapis/api v0.0.0-20260928230214-8a89bd6388cc // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
-	rescind/internal/server/extauthz v0.0.0
-	rescind/token/tokengrpc v0.0.0
 )
-
-replace rescind/token/tokengrpc => ../token/tokengrpc
-
-replace rescind/internal/server/extauthz => ../internal/server/extauthz

@@ -7,6 +7,8 @@ go 1.26.0
 replace (
 	rescind => ../
 	rescind/cmd => ../cmd
+	rescind/internal/server/extauthz => ../internal/server/extauthz
+	rescind/token/tokengrpc => ../token/tokengrpc
 )
 
 require (
@@ -120,7 +122,3 @@ require (
 	rescind/cmd v0.0.0
 	rescind/internal/server/extauthz v0.0.0
 )
-
-replace rescind/token/tokengrpc => ../token/tokengrpc
-
-replace rescind/internal/server/extauthz => ../internal/server/extauthz
