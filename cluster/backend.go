@@ -127,7 +127,7 @@ type loopRules interface {
 	judgeClock(core *gossip.Core, now time.Duration) (behind time.Duration, isOff bool)
 
 	// warnings returns the problems that this node has with its peers and its store.
-	warnings(core *gossip.Core, v *view) []Reason
+	warnings(v *view) []Reason
 }
 
 // reporting is what operators and other programs learn from a backend. The methods are safe for concurrent use.
@@ -254,6 +254,6 @@ func (backendDefaults) judgeClock(core *gossip.Core, now time.Duration) (time.Du
 	return core.ClockOff(now)
 }
 
-func (b backendDefaults) warnings(core *gossip.Core, v *view) []Reason {
-	return append(b.node.network.warnings(v.at), b.node.monitor.recentMerge(core, v.at)...)
+func (b backendDefaults) warnings(v *view) []Reason {
+	return append(b.node.network.warnings(v.at), b.node.monitor.recentMerge(v.at)...)
 }

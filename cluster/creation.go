@@ -57,11 +57,11 @@ func (c *listCreator) create(core *gossip.Core) {
 	switch {
 	case c.replica.Creation() != recordfmt.Creation{}:
 	case c.cfg.Memory != nil:
-		count := core.Decisions()
+		count := core.InMemory().Decisions()
 		if !core.Synced() || count.Provisional || count.AwaitsOlderList {
 			return
 		}
-		creation := recordfmt.Creation{At: rescind.MillisOf(c.cfg.Now()), Start: core.ListStart()}
+		creation := recordfmt.Creation{At: rescind.MillisOf(c.cfg.Now()), Start: core.InMemory().ListStart()}
 		if c.joinsOlderList(core.Members(steady())) {
 			creation.At = recordfmt.Always
 		}

@@ -156,10 +156,10 @@ func (d *databaseBackend) clocksAhead() time.Duration { return d.ClocksAhead() }
 
 // warnings leaves most warnings of the network out, because the replicas need no gossip. They also share one list
 // before gossip connects them, so a late merge is worth a warning only if seeds or NATS may lead to other nodes.
-func (d *databaseBackend) warnings(core *gossip.Core, v *view) []Reason {
+func (d *databaseBackend) warnings(v *view) []Reason {
 	reasons := slices.DeleteFunc(d.network.warnings(v.at), func(r Reason) bool { return r.Kind != ReasonOtherVersion })
 	if d.cfg.expectsPeers() {
-		reasons = append(reasons, d.node.monitor.recentMerge(core, v.at)...)
+		reasons = append(reasons, d.node.monitor.recentMerge(v.at)...)
 	}
 	return append(reasons, d.storageWarnings()...)
 }

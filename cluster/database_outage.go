@@ -55,7 +55,7 @@ func (d *databaseBackend) observe(core *gossip.Core, v *view) {
 	limit := d.state.currentPolicy().MaxStaleness
 	if v.at-readAt < min(outageAfter, limit/5) {
 		d.roll = nil
-		core.SetOutage(0)
+		core.SharedLog().SetOutage(0)
 		return
 	}
 	if d.roll == nil || d.roll.readAt != readAt {
@@ -65,9 +65,9 @@ func (d *databaseBackend) observe(core *gossip.Core, v *view) {
 	isInTouch := v.at-d.roll.asOf <= limit
 	obstacle := d.whyNoRollCall(isInTouch)
 	if obstacle != "" {
-		core.SetOutage(0)
+		core.SharedLog().SetOutage(0)
 	} else {
-		core.SetOutage(readAt)
+		core.SharedLog().SetOutage(readAt)
 		d.roll.noteMembers(v.members, d.fleet.stopped(), isInTouch)
 		obstacle = d.roll.collect(core, v, limit)
 	}
@@ -141,7 +141,7 @@ func (r *rollCall) collect(core *gossip.Core, v *view, limit time.Duration) (obs
 	r.asOf = v.at
 	var oldest gossip.Origin
 	for origin, at := range r.answered {
-		if report := core.OutageOf(origin); report.ReadBy <= r.readAt+limit {
+		if report := core.SharedLog().OutageOf(origin); report.ReadBy <= r.readAt+limit {
 			at = max(at, report.AsOf)
 			r.answered[origin] = at
 		}

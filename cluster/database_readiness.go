@@ -33,7 +33,7 @@ func (d *databaseBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
 		return nil, err
 	}
 	core.SetHurry(false) // Reads of the database bound the staleness, so no limit needs fast heartbeats.
-	core.SetDatabase(d.fleet)
+	core.SharedLog().SetDatabase(d.fleet)
 	d.reportProgress(core)
 	return core, nil
 }

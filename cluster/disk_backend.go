@@ -102,8 +102,8 @@ func (d *diskBackend) obstacle(level rescind.Ack) string {
 	return ""
 }
 
-func (d *diskBackend) warnings(core *gossip.Core, v *view) []Reason {
-	reasons := d.backendDefaults.warnings(core, v)
+func (d *diskBackend) warnings(v *view) []Reason {
+	reasons := d.backendDefaults.warnings(v)
 	if d.isNamed() {
 		for _, note := range v.quorum.Notes {
 			reasons = append(reasons, Reason{ReasonMembers, note})

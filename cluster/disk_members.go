@@ -26,7 +26,7 @@ type namedCluster struct {
 	set   *filter.Set
 	disk  Disk
 
-	quorum   *gossip.Quorum // The cached result of Core.Quorum.
+	quorum   *gossip.Quorum // The cached result of NamedMembers.Quorum.
 	quorumAt time.Duration  // When the cached result was computed, on the monotonic clock.
 
 	// This node numbers its own records in sequence. A majority of Config.Members has stored every record up to
@@ -120,7 +120,7 @@ func (m *namedCluster) hasQuorum(w *ackWaiter) bool {
 // trackStored refreshes storedByMajority and storedByAll, which say how far the members have stored this node's
 // records. It reports whether either number has changed.
 func (m *namedCluster) trackStored(core *gossip.Core) (changed bool) {
-	majority, all := core.Majority()
+	majority, all := core.Named().Majority()
 	changed = m.storedByMajority.Swap(majority) != majority
 	return m.storedByAll.Swap(all) != all || changed
 }
@@ -128,7 +128,7 @@ func (m *namedCluster) trackStored(core *gossip.Core) (changed bool) {
 // observe sets the view's quorum state. While the node is ready, that state can be up to quorumEvery old.
 func (m *namedCluster) observe(core *gossip.Core, v *view) {
 	if m.quorum == nil || v.at-m.quorumAt >= quorumEvery || !m.state.isReady() {
-		q, _ := core.Quorum(v.at)
+		q, _ := core.Named().Quorum(v.at)
 		m.quorum, m.quorumAt = &q, v.at
 	}
 	v.quorum = m.quorum
@@ -166,7 +166,7 @@ func quorumOf(q *gossip.Quorum) *Quorum {
 func (n *Node) AcceptLoss(ctx context.Context) error {
 	var refused error
 	err := n.endOlderTokens(ctx, func(c *gossip.Core) error {
-		refused = c.AcceptLoss()
+		refused = c.Named().AcceptLoss()
 		return refused
 	})
 	switch {
@@ -196,7 +196,8 @@ func (n *Node) SetMembers(ctx context.Context, names []string) error {
 	if err := changed.checkMembers(); err != nil {
 		return err
 	}
-	if err := n.loop.do(ctx, func(c *gossip.Core) error { return c.SetMembers(steady(), changed.Members) }); err != nil {
+	set := func(c *gossip.Core) error { return c.Named().SetMembers(steady(), changed.Members) }
+	if err := n.loop.do(ctx, set); err != nil {
 		return fmt.Errorf("cluster: change the members: %w", err)
 	}
 	return nil

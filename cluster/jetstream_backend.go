@@ -168,8 +168,8 @@ func (l *jetStreamBackend) outage() (<-chan struct{}, error) {
 	return changed, fmt.Errorf("%w: %w", rescind.ErrUnavailable, err)
 }
 
-func (l *jetStreamBackend) warnings(core *gossip.Core, v *view) []Reason {
-	reasons := l.backendDefaults.warnings(core, v)
+func (l *jetStreamBackend) warnings(v *view) []Reason {
+	reasons := l.backendDefaults.warnings(v)
 	if _, err := l.Trouble(); err != nil {
 		reasons = append(reasons, outageWarning(l.OutageKind(err), err))
 	}

@@ -79,7 +79,7 @@ func (m *logCluster) reportProgress(core *gossip.Core) {
 	for o, at := range positions {
 		held[gossip.Origin(o)] = at
 	}
-	core.Vouch(steady(), asOf, held)
+	core.SharedLog().Vouch(steady(), asOf, held)
 }
 
 func (m *logCluster) decideReady(core *gossip.Core, v *view) ([]Reason, bool) {

@@ -297,12 +297,12 @@ func (l *loop) tick() error {
 	l.core.Tick(now, l.state.nowMillis())
 	l.publish()
 	switch {
-	case l.core.Superseded():
-		if copied, known := l.core.Copied(now); known {
+	case l.core.Clones().Superseded():
+		if copied, known := l.core.Clones().Copied(now); known {
 			l.processReady() // Send the core's last messages to the peers.
-			return errors.Join(supersededError(copied), l.backend.recordSuperseded(copied, l.core.Reached()))
+			return errors.Join(supersededError(copied), l.backend.recordSuperseded(copied, l.core.Clones().Reached()))
 		}
-	case l.core.Replaced():
+	case l.core.Named().Replaced():
 		return fmt.Errorf("a node with another data directory has taken the name %s, and a majority of the members "+
 			"counts that node; start this node with a new data directory, or give it another name", l.cfg.Name)
 	}

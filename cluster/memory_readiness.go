@@ -17,7 +17,7 @@ func (m *memoryBackend) newCore(cfg gossip.Config) (*gossip.Core, error) {
 	return core, err
 }
 
-func (*memoryBackend) observe(core *gossip.Core, v *view) { v.count = core.Decisions() }
+func (*memoryBackend) observe(core *gossip.Core, v *view) { v.count = core.InMemory().Decisions() }
 
 // beforeTick gives the core the facts for its next count.
 func (m *memoryBackend) beforeTick(core *gossip.Core, now time.Duration) {
@@ -33,12 +33,12 @@ func (m *memoryBackend) beforeTick(core *gossip.Core, now time.Duration) {
 		m.announcedAt = now
 	}
 	core.SetHurry(m.needsTightBound() || !m.state.life.hasBeenReady())
-	core.SetConditions(conditions)
+	core.InMemory().SetConditions(conditions)
 	m.surveyor.exchange(core, now)
 }
 
 func (m *memoryBackend) decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool) {
-	if v.listStart = core.ListStart(); v.listStart == 0 {
+	if v.listStart = core.InMemory().ListStart(); v.listStart == 0 {
 		reason := m.whyNoList(core, v)
 		isBlockedOnNATS := reason.Kind == ReasonForeignKey && m.network.hearsOtherKey() ||
 			reason.Kind == ReasonOtherVersion && m.network.nats != nil

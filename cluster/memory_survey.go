@@ -36,15 +36,15 @@ func (s *surveyor) exchange(core *gossip.Core, now time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.result != nil {
-		core.ObserveSurvey(now, *s.result)
+		core.InMemory().ObserveSurvey(now, *s.result)
 	}
 	if m := s.network.memberlist; m != nil {
 		members := m.Status().Members
 		s.members, s.isDue = members, s.isDue || members > s.members
 	}
-	if s.request, s.result = nil, nil; s.isDue || core.Decisions().WantsSurvey {
+	if s.request, s.result = nil, nil; s.isDue || core.InMemory().Decisions().WantsSurvey {
 		s.request = &surveyRequest{at: now}
-		s.request.reached, s.request.missing = core.SurveyTargets(now)
+		s.request.reached, s.request.missing = core.InMemory().SurveyTargets(now)
 		signal(s.wake)
 	}
 }

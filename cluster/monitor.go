@@ -80,18 +80,6 @@ type Lag struct {
 	Unheard bool   // The other member's heartbeats do not reach the lagging member.
 }
 
-// coreStats holds a snapshot of the protocol core's statistics. Only Status reads them.
-type coreStats struct {
-	compared   gossip.CompareStats
-	replays    gossip.Replayed
-	refused    gossip.Refused
-	crowded    gossip.Crowded
-	turnedAway uint64 // The number of messages that were ignored because the cluster was full.
-	copies     uint64 // How often a member reported a second process using a copy of its data directory.
-	capacity   int    // The maximum number of other members.
-	lags       map[gossip.Origin][]gossip.Lag
-}
-
 // delayBounds are the bucket limits of two histograms. One samples the staleness bound (typically 350 ms). The other
 // measures how long this node takes to fetch records that it has missed from a peer (typically one round trip).
 var delayBounds = []time.Duration{
@@ -132,6 +120,7 @@ type monitor struct {
 	staleness   *telemetry.Histogram // Samples of the staleness bound.
 	gapLengths  *telemetry.Histogram // The time from noticing that a peer's records are missing to receiving them.
 
+	status        gossip.Status // The core's status when the latest view was made.
 	sampledAt     time.Duration // The time of the last staleness sample.
 	lagsAt        time.Duration // The time at which the field lags was computed.
 	lags          map[gossip.Origin][]gossip.Lag
@@ -166,14 +155,12 @@ func (m *monitor) sampleStaleness(now time.Duration) {
 
 // observe copies the core's statistics into v.stats, and publishes an event for each member whose state has changed. It
 // also measures how long records from each peer stay missing.
-func (m *monitor) observe(core *gossip.Core, v *view) {
+func (m *monitor) observe(core *gossip.Core, status gossip.Status, v *view) {
+	m.status = status
 	if m.lagsAt == 0 || v.at-m.lagsAt >= lagsEvery {
 		m.lags, m.lagsAt = core.Lags(v.members), v.at
 	}
-	v.stats = coreStats{
-		compared: core.CompareStats(), replays: core.Replayed(), refused: core.Refused(), crowded: core.Crowded(),
-		turnedAway: core.TurnedAway(), copies: core.Copies(), capacity: core.Room(), lags: m.lags,
-	}
+	v.stats, v.lags = core.Stats(), m.lags
 	m.memberStates.publishChanges(m.events, v.members)
 	m.memberLog.observe(v.at, v.members, m.backend.largeFleet())
 	m.gaps.update(v.at, v.members, m.gapLengths)
@@ -181,21 +168,21 @@ func (m *monitor) observe(core *gossip.Core, v *view) {
 
 // warnings returns the problems that an operator should know about, apart from the reasons why the node is not ready.
 // skew is the difference between this machine's clock and the clocks of most members.
-func (m *monitor) warnings(core *gossip.Core, v *view, skew time.Duration) []Reason {
-	reasons := m.stalledTransfer(core)
+func (m *monitor) warnings(v *view, skew time.Duration) []Reason {
+	reasons := m.stalledTransfer()
 	if v.clockOff {
 		reasons = append(reasons, because(ReasonClockOff,
 			"this machine's clock is %v off from most of its peers' clocks, and the limit is %v; synchronise the clocks",
 			telemetry.FormatDuration(skew.Abs()), telemetry.FormatDuration(rescind.MaxClockSkew)))
 	}
-	return slices.Concat(reasons, m.backend.warnings(core, v), m.oneTime.warnings())
+	return slices.Concat(reasons, m.backend.warnings(v), m.oneTime.warnings())
 }
 
 // stalledTransfer returns a warning if this node is fetching a snapshot of a peer's revocations and the peer has
 // stopped answering.
-func (m *monitor) stalledTransfer(core *gossip.Core) []Reason {
-	t, active := core.Transfer()
-	if !active || t.Unanswered < stalledAfter {
+func (m *monitor) stalledTransfer() []Reason {
+	t := m.status.Transfer
+	if !m.status.Downloading || t.Unanswered < stalledAfter {
 		return nil
 	}
 	text := fmt.Sprintf("the transfer of revocations is stalled: %s did not answer %d requests, the latest for %d "+
@@ -213,9 +200,9 @@ func (m *monitor) stalledTransfer(core *gossip.Core) []Reason {
 
 // recentMerge returns a warning for Status if this cluster has recently merged with another cluster that was
 // bootstrapped separately. It logs each merge once.
-func (m *monitor) recentMerge(core *gossip.Core, now time.Duration) []Reason {
-	merge, at, merged := core.Meeting()
-	if !merged || now-at > mergeWarningFor {
+func (m *monitor) recentMerge(now time.Duration) []Reason {
+	merge, at := m.status.Meeting, m.status.MergedAt
+	if !m.status.Merged || now-at > mergeWarningFor {
 		return nil
 	}
 	r := because(ReasonMerged, "this cluster (bootstrapped by %v) has merged with another that has the same "+
@@ -237,20 +224,20 @@ func (m *monitor) fillStatus(s *Status, v *view, delays map[gossip.Origin]rescin
 		return
 	}
 	s.Identity, s.Reasons = v.clusterID, v.reasons
-	s.Comparisons, s.Room = v.stats.compared, v.stats.capacity
+	s.Comparisons, s.Room = v.stats.Compared, v.stats.Room
 
-	c, refused := &s.Counters, v.stats.refused
-	c.TurnedAway, c.Copies = v.stats.turnedAway, v.stats.copies
-	c.Crowded = v.stats.crowded.Aside + v.stats.crowded.Hidden
+	c, refused := &s.Counters, v.stats.Refused
+	c.TurnedAway, c.Copies = v.stats.TurnedAway, v.stats.Copies
+	c.Crowded = v.stats.Crowded.Aside + v.stats.Crowded.Hidden
 	c.ForgedAcks, c.Epochs = refused.Acks, refused.Epochs
 	c.Numbers, c.Newcomers = refused.Numbers, refused.Newcomers
-	c.Undated, c.Deferred = v.stats.replays.Undated, v.stats.replays.Deferred
+	c.Undated, c.Deferred = v.stats.Replayed.Undated, v.stats.Replayed.Deferred
 
 	age := steady() - v.at
 	for _, peer := range v.members {
 		member := memberOf(peer, age, v.durable)
 		member.Window, member.Lags = delays[peer.Origin], map[string]Lag{}
-		for _, lag := range v.stats.lags[peer.Origin] {
+		for _, lag := range v.lags[peer.Origin] {
 			member.Lags[lag.Of.String()] = Lag{lag.Records, lag.Earlier, lag.Unheard}
 		}
 		s.Members = append(s.Members, member)

@@ -111,7 +111,7 @@ func (m *openCluster) decideReady(core *gossip.Core, v *view) (reasons []Reason,
 
 // excluded returns a reason if the peers have a static member list that does not include this node, or nil.
 func (m *openCluster) excluded(core *gossip.Core) []Reason {
-	others := core.NamedElsewhere()
+	others := core.Named().NamedElsewhere()
 	if others == nil {
 		return nil
 	}

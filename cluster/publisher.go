@@ -44,18 +44,19 @@ type publisher struct {
 func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 	now, standalone := steady(), !p.state.hasPeers
 	p.monitor.sampleStaleness(now)
+	status := core.Status()
 	v := &view{
 		at: now, wallAhead: wallAhead, members: core.Members(now), durable: core.Durable(),
-		synced: standalone || core.Synced(), metPeer: core.Met(), counted: core.Counted(), clusterID: core.Identity(),
+		synced: standalone || core.Synced(), metPeer: status.Met, counted: status.Counted, clusterID: status.Identity,
 	}
 	v.lastEcho = p.trackEchoes(now, v.members)
 	p.acks.Meet(v.members)
 	p.acks.SetReplicas(p.backend.awaited(v.members))
 	p.backend.observe(core, v)
-	p.monitor.observe(core, v)
+	p.monitor.observe(core, status, v)
 
 	p.creator.create(core)
-	p.creator.correct(core.ListStart())
+	p.creator.correct(core.InMemory().ListStart())
 	reasons, ready := p.decideReady(core, v)
 	asOf, known := p.backend.completeAsOf(core, v)
 	v.asOf, v.asOfKnown = asOf, known && v.synced
@@ -69,7 +70,7 @@ func (p *publisher) publish(core *gossip.Core, wallAhead time.Duration) *view {
 	skew, clockOff := p.backend.judgeClock(core, now)
 	v.clockOff = clockOff
 	v.expiryTrusted = v.expiryTrusted && !clockOff
-	v.reasons = append(reasons, p.monitor.warnings(core, v, skew)...)
+	v.reasons = append(reasons, p.monitor.warnings(v, skew)...)
 	v.reasons = append(v.reasons, p.tokens.compare(v, ready)...)
 
 	if ready && !p.life.isReady() {

@@ -146,7 +146,9 @@ type view struct {
 	expiryTrusted bool           // expiryTime is reliable enough to delete expired records.
 	clockTrials   gossip.ClockTrials
 
-	stats coreStats
+	// Only Status reads these fields.
+	stats gossip.Stats
+	lags  map[gossip.Origin][]gossip.Lag
 }
 
 // confirmsLike reports whether a waiting call of Revoke needs the same acknowledgements in the views v and w.

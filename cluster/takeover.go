@@ -160,7 +160,7 @@ func (t *takeover) search(ctx context.Context, nats NATSClient, quietPeers func(
 func (t *takeover) reasons(core *gossip.Core, now time.Duration) (reasons []Reason, blocks bool) {
 	wait := gossip.WaitsForNothing
 	if !t.state.life.hasBeenReady() {
-		wait = core.StoreWait(now)
+		wait = core.InMemory().StoreWait(now)
 		t.gate.observe(t.state.members())
 	}
 	reason := t.explain(core, now, wait)
@@ -183,9 +183,9 @@ func (t *takeover) reasons(core *gossip.Core, now time.Duration) (reasons []Reas
 }
 
 func (t *takeover) explain(core *gossip.Core, now time.Duration, wait gossip.StoreWait) Reason {
-	name, isRefused := core.OtherStore(now)
+	name, isRefused := core.InMemory().OtherStore(now)
 	switch {
-	case isRefused && core.OtherStoreIsNamed():
+	case isRefused && core.InMemory().OtherStoreIsNamed():
 		return because(ReasonOtherStore, "this node and %.80q ignore each other, because named members cannot share a "+
 			"list with replicas in memory: first run the members without cluster.members, then replace the replicas, and "+
 			"set cluster.members only when no replica in memory is left (in Go: cluster.Config.Members)", name)

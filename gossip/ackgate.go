@@ -22,14 +22,6 @@ type ackGate struct {
 	unaware []*peer
 }
 
-// Counted reports whether the other members take this node's writes into account when they compute their staleness
-// bounds. It is true once a member has confirmed this since this node started, or if this node knows no other member.
-//
-// For example, Counted is false for a node that left the cluster and restarted where no member can reach it, because
-// the others still consider that node gone. Members that use a shared log need not confirm anything, because they read
-// this node's writes from the log.
-func (c *Core) Counted() bool { return c.ackGate.isOpen(c.tickedAt) }
-
 func (g *ackGate) isOpen(now time.Duration) bool {
 	if g.witnessed {
 		return !slices.ContainsFunc(g.unaware, func(p *peer) bool { return g.remains(now, p) })

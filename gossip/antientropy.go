@@ -144,9 +144,6 @@ type CompareStats struct {
 	Unanswered uint64 // the round timed out
 }
 
-// CompareStats returns the counts since the Core was created.
-func (c *Core) CompareStats() CompareStats { return c.antiEntropy.stats }
-
 // firstRound returns the number from which a process run counts its anti-entropy rounds. The number differs between
 // nodes and between process runs. Otherwise an attacker could record a "no differences" reply and replay it to end
 // another round with the same number.

@@ -49,7 +49,7 @@ func TestAntiEntropyDemotesAPeerThatDoesNotAnswer(t *testing.T) {
 	if steps := c.out.drain().Compares; len(steps) != 1 || steps[0].with != 1 {
 		t.Errorf("steps = %+v, want one with peer 1", steps)
 	}
-	if got := c.CompareStats().Unanswered; got != 1 {
+	if got := c.Stats().Compared.Unanswered; got != 1 {
 		t.Errorf("unanswered rounds = %d, want 1", got)
 	}
 }

@@ -124,20 +124,23 @@ func announcesClone(m Message) bool {
 	})
 }
 
+// Clones is the part of a Core that notices another process with this node's data directory.
+type Clones struct{ core *Core }
+
+// Clones returns the part of c that notices clones.
+func (c *Core) Clones() Clones { return Clones{core: c} }
+
 // Superseded reports whether another process has sent messages under this node's identity, either in a later epoch
 // (process run) or further along in the current one. There are two possible causes. The other process may be running
 // from a copy of this node's data directory. Or this node's directory was restored from an old copy, on a machine whose
 // clock is behind, so that the node chose too low an epoch. In both cases the caller must stop using this epoch.
-func (c *Core) Superseded() bool { return c.clones.superseded }
+func (d Clones) Superseded() bool { return d.core.clones.superseded }
 
 // Copied reports whether the other process that used this node's data directory is still running. Call Copied only
-// after [Core.Superseded] has returned true. If the other process is not running, this node's directory is an old copy.
-// The second result is false until the answer is certain, which takes at most 1.25 s.
-func (c *Core) Copied(now time.Duration) (copied, known bool) { return c.clones.verdict(now) }
+// after [Clones.Superseded] has returned true. If the other process is not running, this node's directory is an old
+// copy. The second result is false until the answer is certain, which takes at most 1.25 s.
+func (d Clones) Copied(now time.Duration) (copied, known bool) { return d.core.clones.verdict(now) }
 
 // Reached returns the highest epoch in which another process is known to have used this node's data directory, or 0 if
 // none has. The node must restart with a higher epoch.
-func (c *Core) Reached() uint64 { return c.clones.highest.Epoch }
-
-// Copies returns how often a node has announced that another process runs from a copy of its data directory.
-func (c *Core) Copies() uint64 { return c.clones.reports }
+func (d Clones) Reached() uint64 { return d.core.clones.highest.Epoch }

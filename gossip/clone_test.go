@@ -60,8 +60,8 @@ func TestCopyOfADataDirIsNoticed(t *testing.T) {
 		core.Propose(make([]rescind.Record, 3))
 		core.Tick(1, 0) // the first heartbeat
 		core.Step(2, c.m)
-		if core.Superseded() != c.want {
-			t.Errorf("%s: %v", name, core.Superseded())
+		if core.Clones().Superseded() != c.want {
+			t.Errorf("%s: %v", name, core.Clones().Superseded())
 		}
 	}
 }
@@ -81,7 +81,7 @@ func TestDataDirBehindItsOwnEpoch(t *testing.T) {
 			old := a.cfg
 			old.Epoch, old.Previous = 3, pos(2, 0)
 			a = New(old, now, 1_790_000_000_000)
-			for ; !a.Superseded(); now += 50 * time.Millisecond {
+			for ; !a.Clones().Superseded(); now += 50 * time.Millisecond {
 				if now > 20*time.Second {
 					t.Fatal("it never learns in which epoch it has been")
 				}
@@ -91,8 +91,8 @@ func TestDataDirBehindItsOwnEpoch(t *testing.T) {
 				exchange(t, now, a, b)
 				exchange(t, now, b, a)
 			}
-			if copied, known := a.Copied(now + aliveWithin); copied || !known || a.Reached() != 5 {
-				t.Errorf("copied %v (%v), epoch %d", copied, known, a.Reached())
+			if copied, known := a.Clones().Copied(now + aliveWithin); copied || !known || a.Clones().Reached() != 5 {
+				t.Errorf("copied %v (%v), epoch %d", copied, known, a.Clones().Reached())
 			}
 		})
 	}

@@ -16,7 +16,7 @@ func (m *mixedCluster) startSettledList() (replica mixedNode, start rescind.Mill
 	m.awaitList(replica)
 	m.comeAndGo(true, true, true)
 	m.run(3 * time.Minute)
-	return replica, replica.ListStart()
+	return replica, replica.InMemory().ListStart()
 }
 
 // startCold starts a store that does not look for other nodes.
@@ -48,7 +48,7 @@ func isStore(n mixedNode) bool { return n.cfg.Store != nil }
 func (m *mixedCluster) wantStart(want rescind.Millis, nodes ...mixedNode) {
 	m.t.Helper()
 	for _, n := range nodes {
-		got := n.ListStart()
+		got := n.InMemory().ListStart()
 		if isStore(n) {
 			got = n.cfg.Store.StoredStart()
 		}
@@ -85,7 +85,7 @@ func TestJoiningReplicaPrefersTheListThatAStoreHasMissed(t *testing.T) {
 	store := m.startCold()
 
 	joining := m.start(true)
-	for end := m.now + 5*time.Second; joining.ListStart() == 0 && m.now < end; {
+	for end := m.now + 5*time.Second; joining.InMemory().ListStart() == 0 && m.now < end; {
 		m.run(50 * time.Millisecond)
 	}
 	m.wantStart(want, joining)
@@ -121,7 +121,7 @@ func TestListThatAStoreHasMissedWinsOverCopiesOfTheStore(t *testing.T) {
 			for end := m.now + 20*time.Second; m.now < end && !t.Failed(); m.run(50 * time.Millisecond) {
 				m.wantStart(want, replica)
 				for _, n := range m.nodes {
-					if n.ListStart() == want && !n.holds(logout) {
+					if n.InMemory().ListStart() == want && !n.holds(logout) {
 						t.Errorf("%s offers the list without its logout", n.cfg.Name)
 					}
 				}

@@ -82,7 +82,7 @@ func (c *Core) RequestAcks() {
 // acknowledgement, so a killed peer is chosen only once.
 func (f *confirmer) choose(now time.Duration) (sample []Origin) {
 	peers := f.core.peers.all()
-	if f.core.cfg.Memory == nil || len(peers) <= sampleSize || f.core.Decisions().NeedsStore() {
+	if f.core.cfg.Memory == nil || len(peers) <= sampleSize || f.core.InMemory().Decisions().NeedsStore() {
 		return nil
 	}
 	first := f.core.peers.rank(f.last + 1)

@@ -25,32 +25,39 @@ type (
 // SurveyEvery is the interval between two surveys while Decisions.WantsSurvey is true.
 const SurveyEvery = count.SurveyEvery
 
+// MemoryList is the part of a Core that serves a list in memory: for a node with Config.Memory, which keeps such a
+// list, and for a node with Config.Store, which takes one over.
+type MemoryList struct{ core *Core }
+
+// InMemory returns the part of c that serves a list in memory.
+func (c *Core) InMemory() MemoryList { return MemoryList{core: c} }
+
 // Decisions returns the outcome of the count at the last Tick. It returns nil without Config.Memory.
-func (c *Core) Decisions() *Decisions {
-	if m, ok := c.membership.(*memoryMembership); ok {
+func (l MemoryList) Decisions() *Decisions {
+	if m, ok := l.core.membership.(*memoryMembership); ok {
 		return m.decisions
 	}
 	return nil
 }
 
 // SetConditions replaces the conditions for the next Tick. It has no effect without Config.Memory.
-func (c *Core) SetConditions(conditions Conditions) {
-	if m, ok := c.membership.(*memoryMembership); ok {
+func (l MemoryList) SetConditions(conditions Conditions) {
+	if m, ok := l.core.membership.(*memoryMembership); ok {
 		m.conditions = conditions
 	}
 }
 
 // ObserveSurvey takes a survey that has just finished. It has no effect without Config.Memory.
-func (c *Core) ObserveSurvey(now time.Duration, s Survey) {
-	if m, ok := c.membership.(*memoryMembership); ok {
+func (l MemoryList) ObserveSurvey(now time.Duration, s Survey) {
+	if m, ok := l.core.membership.(*memoryMembership); ok {
 		m.count.Observe(now, s)
 		m.recount(now)
 	}
 }
 
 // SurveyTargets returns the peers whose heartbeats arrive, and the peers that a survey should look for.
-func (c *Core) SurveyTargets(now time.Duration) (reached, missing []Origin) {
-	for _, p := range c.peers.all() {
+func (l MemoryList) SurveyTargets(now time.Duration) (reached, missing []Origin) {
+	for _, p := range l.core.peers.all() {
 		switch {
 		case p.hasLeft() || p.liveness.isRemoved():
 		case p.isDirectlyReachable(now):

@@ -56,9 +56,6 @@ type Refused struct {
 	Acks uint64
 }
 
-// Refused returns the counts since the Core was created.
-func (c *Core) Refused() Refused { return c.refused }
-
 // applyIndirectReport processes v, an entry about a third node in the version vector of the peer reporter. Such entries
 // let this node notice that it lacks some of the third node's records, even if the third node is permanently
 // unreachable.

@@ -70,7 +70,7 @@ func TestForgedAcknowledgements(t *testing.T) {
 	if acks := a.Ready(2 * time.Second).Acks; len(acks) > 0 || a.peers.get(from).current.vector.ackedUpTo() != 0 {
 		t.Errorf("a forged acknowledgement counts: %v", acks)
 	}
-	if got := a.Refused().Acks; got != 1 {
+	if got := a.Stats().Refused.Acks; got != 1 {
 		t.Errorf("%d are counted as refused, want 1", got)
 	}
 	var real []*Ack
@@ -78,9 +78,9 @@ func TestForgedAcknowledgements(t *testing.T) {
 		b.Tick(now, 1_790_000_000_000)
 		real = append(real, exchange(t, now, b, a)...)
 	}
-	if len(real) == 0 || a.peers.get(from).current.vector.ackedUpTo() != 3 || a.Refused().Acks != 1 {
+	if len(real) == 0 || a.peers.get(from).current.vector.ackedUpTo() != 3 || a.Stats().Refused.Acks != 1 {
 		t.Fatalf("%d acknowledgements have come, up to %d; %d were refused",
-			len(real), a.peers.get(from).current.vector.ackedUpTo(), a.Refused().Acks)
+			len(real), a.peers.get(from).current.vector.ackedUpTo(), a.Stats().Refused.Acks)
 	}
 	changed := *real[0]
 	changed.At.Seq++
@@ -115,7 +115,7 @@ func TestEpochByIndirectReport(t *testing.T) {
 	if h := heldOf(t, c, 3); h.At.Epoch != 5 || h.Covers(pos(5, 1)) {
 		t.Errorf("its own word: %+v", h)
 	}
-	if got := c.Refused().Epochs; got != 1 {
+	if got := c.Stats().Refused.Epochs; got != 1 {
 		t.Errorf("%d epochs are counted as refused", got)
 	}
 	r := c.Ready(2 * time.Second)
@@ -159,7 +159,8 @@ func TestMembersDisplaceTheInvented(t *testing.T) {
 			t.Errorf("there is no room for member %v", 4+o)
 		}
 	}
-	if c.Step(now, Message{From: 8, Epoch: 5, Body: &Heartbeat{N: 1}}); c.peers.get(8) != nil || c.TurnedAway() != 1 {
+	c.Step(now, Message{From: 8, Epoch: 5, Body: &Heartbeat{N: 1}})
+	if c.peers.get(8) != nil || c.Stats().TurnedAway != 1 {
 		t.Error("a member that speaks is displaced")
 	}
 }
@@ -174,7 +175,8 @@ func TestTheInventedTakeNoPlace(t *testing.T) {
 			t.Errorf("there is no room for member %v", 4+o)
 		}
 	}
-	if c.Step(now, Message{From: 6, Epoch: 5, Body: &Heartbeat{N: 1}}); c.peers.get(6) != nil || c.TurnedAway() != 1 {
+	c.Step(now, Message{From: 6, Epoch: 5, Body: &Heartbeat{N: 1}})
+	if c.peers.get(6) != nil || c.Stats().TurnedAway != 1 {
 		t.Error("a fifth member is let in")
 	}
 }

@@ -49,8 +49,8 @@ func TestRemovedMember(t *testing.T) {
 		t.Errorf("others are told %+v", v)
 	}
 	c.MarkFirstNode()
-	if asOf, known := c.Staleness(now); !known || asOf != now || !c.Counted() {
-		t.Errorf("the last node is complete as of %v (known: %t); it acknowledges: %t", asOf, known, c.Counted())
+	if asOf, known := c.Staleness(now); !known || asOf != now || !c.Status().Counted {
+		t.Errorf("the last node is complete as of %v (known: %t); it acknowledges: %t", asOf, known, c.Status().Counted)
 	}
 	cfg.Notes = c.Ready(now).Commit.Notes
 	for _, life := range []string{"the same life", "the next life"} {

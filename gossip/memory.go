@@ -14,7 +14,7 @@ import (
 //
 // Such a cluster forgets all records when all of its nodes stop. Its revocation list therefore has a start time. The
 // list knows every logout since that time, and the caller must refuse the tokens that were issued before it. See
-// [Core.ListStart].
+// [MemoryList.ListStart].
 type Memory struct {
 	// EmptyUntil is for a cluster's first deployment, when no token has been revoked yet. A list that starts before
 	// this time gets the start time [Always], at the latest when no older list is expected any longer.
@@ -74,8 +74,8 @@ func newMemoryMembership(c *Core) *memoryMembership {
 // ListStart returns the start time of the list, or 0 if this node holds no list or has no Config.Memory. The time is
 // a whole second or [Always]. It may be up to a second ahead, and the node must not become ready before then: a token
 // that is issued after readiness has to pass.
-func (c *Core) ListStart() rescind.Millis {
-	if m, ok := c.membership.(*memoryMembership); ok {
+func (l MemoryList) ListStart() rescind.Millis {
+	if m, ok := l.core.membership.(*memoryMembership); ok {
 		return m.start
 	}
 	return 0

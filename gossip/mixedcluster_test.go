@@ -62,7 +62,7 @@ func (m *mixedCluster) restart(n mixedNode) mixedNode {
 		n.disk.Store.New = !n.disk.Complete
 	}
 	n.Core = New(*n.disk, m.now, m.wall())
-	n.SetConditions(Conditions{RejectStale: true})
+	n.InMemory().SetConditions(Conditions{RejectStale: true})
 	m.nodes = append(m.nodes, n)
 	return n
 }
@@ -103,8 +103,8 @@ func (m *mixedCluster) run(d time.Duration) {
 			if n == m.isolated && m.isFrozen {
 				continue
 			}
-			if d := n.Decisions(); d != nil && d.WantsSurvey && m.now%SurveyEvery == 0 {
-				n.ObserveSurvey(m.now, m.survey(n))
+			if d := n.InMemory().Decisions(); d != nil && d.WantsSurvey && m.now%SurveyEvery == 0 {
+				n.InMemory().ObserveSurvey(m.now, m.survey(n))
 			}
 			n.Tick(m.now, m.wall())
 			m.work(n)

@@ -50,9 +50,9 @@ func (o *otherStore) isRecent(now time.Duration) bool {
 
 // OtherStore returns the name of a running node that this node ignores, because only one of the two has Config.Memory
 // and they cannot share a list. ok is false if there is no such node.
-func (c *Core) OtherStore(now time.Duration) (name string, ok bool) {
-	return c.otherStore.name, c.otherStore.isRecent(now)
+func (l MemoryList) OtherStore(now time.Duration) (name string, ok bool) {
+	return l.core.otherStore.name, l.core.otherStore.isRecent(now)
 }
 
-// OtherStoreIsNamed reports whether the cause for [Core.OtherStore] is static membership.
-func (c *Core) OtherStoreIsNamed() bool { return c.otherStore.isNamed }
+// OtherStoreIsNamed reports whether the cause for [MemoryList.OtherStore] is static membership.
+func (l MemoryList) OtherStoreIsNamed() bool { return l.core.otherStore.isNamed }

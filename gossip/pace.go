@@ -62,8 +62,8 @@ type pace struct {
 
 // SetHurry states whether the caller needs a staleness bound below [RelaxedStaleness]. While it does, the whole cluster
 // sends heartbeats every [HeartbeatEvery]. Without Config.Memory, the initial state is true, and the Core slows down
-// only if the caller has also called [Core.Vouch] for every peer. A node in memory that has just started gets its tight
-// bound from direct echoes instead.
+// only if the caller has also called [SharedLog.Vouch] for every peer. A node in memory that has just started gets its
+// tight bound from direct echoes instead.
 func (c *Core) SetHurry(hurried bool) { c.heartbeats.pace.hurried = hurried }
 
 // update reconsiders whether this node is patient. It reports whether this node has slowed down and must return to

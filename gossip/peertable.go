@@ -86,12 +86,6 @@ type Crowded struct {
 	Hidden uint64 // streams that other members reported and that this node could not track
 }
 
-// Crowded returns the counts. Aside and Hidden are totals since the Core was created, and Untold is a current value.
-func (c *Core) Crowded() Crowded { return c.peers.crowded }
-
-// TurnedAway returns the number of messages from nodes for which there was no capacity.
-func (c *Core) TurnedAway() uint64 { return c.peers.turnedAway }
-
 func newPeerTable(cfg *Config, commits *commitQueue) *peerTable {
 	return &peerTable{cfg: cfg, commits: commits, byOrigin: map[Origin]*peer{}, tombstones: map[Origin]tombstone{}}
 }

@@ -21,19 +21,19 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 
 	c := newCore(0)
 	c.Step(now, tellsOf(maxIntroduced+10))
-	if n := c.Refused().Newcomers; n != 10 {
+	if n := c.Stats().Refused.Newcomers; n != 10 {
 		t.Errorf("%d streams that one member has told of are refused, want 10", n)
 	}
 	c = newCore(4)
-	if c.Step(now, tellsOf(10)); c.Crowded().Hidden == 0 {
+	if c.Step(now, tellsOf(10)); c.Stats().Crowded.Hidden == 0 {
 		t.Error("streams for which there is no room are not counted")
 	}
 	c = newCore(0)
 	for o := range Origin(maxDeparted + 7) {
 		c.peers.bury(1000+o, tombstone{at: pos(5, 1), seenAt: now, left: true, admitted: true})
 	}
-	if c.peers.tidy(now); c.Crowded().Untold != 7 {
-		t.Errorf("newcomers are not told of %d members that left, want 7", c.Crowded().Untold)
+	if c.peers.tidy(now); c.Stats().Crowded.Untold != 7 {
+		t.Errorf("newcomers are not told of %d members that left, want 7", c.Stats().Crowded.Untold)
 	}
 	c = newCore(0)
 	c.Step(now, tellsOf(1))
@@ -42,9 +42,9 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	}
 	gone := c.peers.get(100)
 	gone.stored.loaded = true
-	if c.peers.retire(now, gone); c.Crowded().Aside != 1 || len(c.commits.forgotten) != 1 {
+	if c.peers.retire(now, gone); c.Stats().Crowded.Aside != 1 || len(c.commits.forgotten) != 1 {
 		t.Errorf("%d entries that are dropped are counted, and %d are taken from the disk; want 1",
-			c.Crowded().Aside, len(c.commits.forgotten))
+			c.Stats().Crowded.Aside, len(c.commits.forgotten))
 	}
 }
 

@@ -42,7 +42,7 @@ func newQuietPair(t *testing.T) *quietPair {
 		c := New(cfg, p.now, p.wallClock())
 		c.SetHurry(false)
 		c.MarkFirstNode()
-		c.SetDatabase(replica)
+		c.SharedLog().SetDatabase(replica)
 		c.Tick(p.now, p.wallClock())
 		c.Ready(p.now)
 		return c
@@ -105,7 +105,7 @@ func (p *quietPair) ask(isOverdue bool) {
 
 // readLog lets the reader find the writer's records up to seq in the shared log.
 func (p *quietPair) readLog(seq uint64) {
-	p.reader.Vouch(p.now, p.now, map[Origin]Position{p.writer.cfg.Origin: {Epoch: 1, Seq: seq}})
+	p.reader.SharedLog().Vouch(p.now, p.now, map[Origin]Position{p.writer.cfg.Origin: {Epoch: 1, Seq: seq}})
 }
 
 // forge sends the reader a batch in the writer's name.

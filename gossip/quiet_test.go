@@ -37,7 +37,7 @@ func newFleetMember() *fleetMember {
 	m.Core = New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Minute, Complete: true}, m.now, m.wallClock())
 	m.SetHurry(false)
 	m.MarkFirstNode()
-	m.Core.SetDatabase(largeFleet{registered: map[Origin]bool{earlierRelease: true, knownReplica: true}})
+	m.Core.SharedLog().SetDatabase(largeFleet{registered: map[Origin]bool{earlierRelease: true, knownReplica: true}})
 	return m
 }
 
@@ -112,7 +112,7 @@ func TestAnUnknownReplicaWakesALargeFleetOnlyIfItStaysUnknown(t *testing.T) {
 func TestAnOutageResumesOnlyTheReplicasOwnHeartbeats(t *testing.T) {
 	m := newFleetMember()
 	m.tick()
-	m.SetOutage(m.now - time.Second)
+	m.SharedLog().SetOutage(m.now - time.Second)
 	m.Tick(m.now, m.wallClock())
 	sent := m.Ready(m.now).Send
 	if len(sent) != 1 {
@@ -123,7 +123,7 @@ func TestAnOutageResumesOnlyTheReplicasOwnHeartbeats(t *testing.T) {
 		t.Errorf("the heartbeat reports an outage of %v, and has the purpose %v", length, wire.PurposeOf(b))
 	}
 
-	m.SetOutage(0)
+	m.SharedLog().SetOutage(0)
 	if sent, _ := m.tick(); len(sent) > 0 {
 		t.Errorf("after the outage, the replica sends the heartbeats %v", sent)
 	}
@@ -132,12 +132,12 @@ func TestAnOutageResumesOnlyTheReplicasOwnHeartbeats(t *testing.T) {
 // Such a heartbeat may be a replay, or may have been on its way for any time.
 func TestAnOutageWithoutAnEchoIsNoAnswer(t *testing.T) {
 	m := newFleetMember()
-	m.SetOutage(m.now - time.Second)
+	m.SharedLog().SetOutage(m.now - time.Second)
 	m.tick()
 	b := &Heartbeat{N: 1, Name: "peer", Synced: true, Clock: m.wallClock()}
 	wire.SetOutage(b, time.Second, true)
 	m.Step(m.now, Message{From: knownReplica, Epoch: 1, Clock: m.wallClock(), Body: b})
-	if m.peers.get(knownReplica) == nil || m.OutageOf(knownReplica) != (OutageReport{}) {
-		t.Errorf("the peer is unknown, or has the report %+v", m.OutageOf(knownReplica))
+	if m.peers.get(knownReplica) == nil || m.SharedLog().OutageOf(knownReplica) != (OutageReport{}) {
+		t.Errorf("the peer is unknown, or has the report %+v", m.SharedLog().OutageOf(knownReplica))
 	}
 }

@@ -142,9 +142,6 @@ func (c *Core) Standing(now time.Duration, s ReadinessInput) State {
 	return c.readiness.state(now, s, c.snapshot.isActive(), alone)
 }
 
-// Met reports whether this node has received a message from another member since it started.
-func (c *Core) Met() bool { return c.readiness.hasMet() }
-
 // MarkFirstNode declares this node the first of its cluster. No records then exist other than this node's, so joining
 // nodes can catch up with this node. The next commit marks the data directory as complete.
 func (c *Core) MarkFirstNode() {

@@ -38,9 +38,6 @@ type Replayed struct {
 	Deferred uint64
 }
 
-// Replayed returns the counts since the Core was created.
-func (c *Core) Replayed() Replayed { return c.replay.stats }
-
 // effectiveSendTime estimates from m's timestamp when m was sent. If the timestamp is within rescind.MaxClockSkew of
 // the wall clock, m counts as just sent, and the second result is true. Otherwise the difference between the timestamp
 // and the wall clock counts as the message's age. The age is capped just above forgetAfter, which is enough to keep the

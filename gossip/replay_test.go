@@ -102,7 +102,7 @@ func TestReplayOfTheDead(t *testing.T) {
 			if members := r.Members(r.now); len(members) > 0 {
 				t.Errorf("%s, sent %v ago: %v are listed", name, ago, members)
 			}
-			if r.Met() {
+			if r.Status().Met {
 				t.Errorf("%s, sent %v ago: the node counts a member as met", name, ago)
 			}
 		}
@@ -152,7 +152,7 @@ func TestUndatedRequestsAreNotAnswered(t *testing.T) {
 			r.now += 200 * time.Millisecond
 		}
 	}
-	if got := r.Replayed().Undated; got != 50 {
+	if got := r.Stats().Replayed.Undated; got != 50 {
 		t.Errorf("%d requests are counted as undated, want 50", got)
 	}
 	r.pass(time.Millisecond)
@@ -209,7 +209,7 @@ func TestOneMemberMakesANodeSendSoMuch(t *testing.T) {
 	if most := answerBurst + seconds*answerRate + 4*len(records)*recordfmt.Size; sent > most || sent < most/2 {
 		t.Errorf("%d MiB in %d s, want at most %d", sent>>20, seconds, most>>20)
 	}
-	if r.Replayed().Deferred == 0 {
+	if r.Stats().Replayed.Deferred == 0 {
 		t.Error("what was not answered is not counted")
 	}
 	if out := r.say(2, 0, &StateRequest{}); len(out.Scans) == 0 {

@@ -17,6 +17,12 @@ import (
 // records as soon as they are in memory. That is safe because a client that waits for the acknowledgement also waits
 // for the write to the log.
 
+// SharedLog is the part of a Core that serves nodes which share one durable log, in a database or in JetStream.
+type SharedLog struct{ core *Core }
+
+// SharedLog returns the part of c that serves a shared log.
+func (c *Core) SharedLog() SharedLog { return SharedLog{core: c} }
+
 // Vouch reports how far the caller has read the log that the nodes share. For each origin in the positions map, the
 // caller asserts three things:
 //
@@ -27,7 +33,8 @@ import (
 // An origin may be known to this node only from the log. This node still tracks its position, so that it does not
 // download a snapshot when a peer mentions that origin's records. Such an origin is not listed as a member. This node
 // need not wait for its heartbeats, because every record that it acknowledges is in the log.
-func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
+func (l SharedLog) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
+	c := l.core
 	c.loggedAsOf = asOf
 
 	// With a database, the positions are kept for the peers that this node meets later, and for the writers that wait
@@ -56,7 +63,7 @@ func (c *Core) hasDatabase() bool { return c.database != nil }
 func (c *Core) inLargeFleet() bool { return c.hasDatabase() && c.database.IsLarge() }
 
 // SetDatabase tells the Core that the shared log is a database, in which r is registered.
-func (c *Core) SetDatabase(r fleet.Replica) { c.database = r }
+func (l SharedLog) SetDatabase(r fleet.Replica) { l.core.database = r }
 
 // isRegistered reports whether this node has a database, and p is registered in it.
 func (c *Core) isRegistered(p *peer) bool {

@@ -10,7 +10,7 @@ import (
 func TestQuietReplicaKeepsALoggedPositionUntilItMeetsTheWriter(t *testing.T) {
 	m := newFleetMember()
 	m.tick()
-	m.Vouch(m.now, m.now, map[Origin]Position{earlierRelease: pos(1, 3)})
+	m.SharedLog().Vouch(m.now, m.now, map[Origin]Position{earlierRelease: pos(1, 3)})
 	if peers := len(m.peers.all()); peers != 0 {
 		t.Errorf("a read of the log has given a quiet replica %d peers", peers)
 	}
@@ -33,10 +33,10 @@ func TestOnlyARegisteredPeerCountsAsAWriterBeforeItsFirstRow(t *testing.T) {
 	} {
 		core := New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Minute}, 0, 0)
 		if c.database != nil {
-			core.SetDatabase(c.database)
+			core.SharedLog().SetDatabase(c.database)
 		}
 		now := time.Second
-		core.Vouch(now, now, nil)
+		core.SharedLog().Vouch(now, now, nil)
 		core.Step(now, Message{From: peer, Epoch: 1, Body: &Heartbeat{N: 1}})
 		core.peers.get(peer).admission.admit() // as if the peer had echoed this node
 		core.Step(now, Message{From: peer, Epoch: 1, Body: &Batch{First: 1, Head: 1, Records: numbered(0, 1)}})

@@ -31,7 +31,7 @@ func TestHeartbeatsSlowDownOnlyAmongWritersOfTheSharedLog(t *testing.T) {
 				positions[o] = pos(1, 0)
 			}
 		}
-		c.Vouch(now, now, positions)
+		c.SharedLog().Vouch(now, now, positions)
 		c.Tick(now, 0)
 		if slows := c.heartbeats.pace.slowdown > 0; slows != tt.slows {
 			t.Errorf("%s: the heartbeats slow down: %t, want %t", tt.name, slows, tt.slows)
@@ -43,7 +43,7 @@ func TestHeartbeatsSlowDownOnlyAmongWritersOfTheSharedLog(t *testing.T) {
 // other peers are committed.
 func TestVouch(t *testing.T) {
 	c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Minute}, 0, 0)
-	c.Vouch(time.Second, 900*time.Millisecond, map[Origin]Position{1: pos(5, 3), 2: pos(20, 9)})
+	c.SharedLog().Vouch(time.Second, 900*time.Millisecond, map[Origin]Position{1: pos(5, 3), 2: pos(20, 9)})
 	if h := heldOf(t, c, 1); !h.Covers(pos(5, 3)) || h.Covers(pos(5, 4)) {
 		t.Errorf("held after the log was read: %+v", h)
 	}
@@ -72,7 +72,7 @@ func TestVouch(t *testing.T) {
 	if asOf, known := c.Staleness(now); !known || asOf != 900*time.Millisecond {
 		t.Errorf("staleness as of %v, %v; the log was read as of 900ms", asOf, known)
 	}
-	c.Vouch(now, now-time.Second, map[Origin]Position{1: pos(5, 5)})
+	c.SharedLog().Vouch(now, now-time.Second, map[Origin]Position{1: pos(5, 5)})
 	if asOf, known := c.Staleness(now); !known || asOf != now-time.Second {
 		t.Errorf("staleness as of %v, %v; the log was read a second ago", asOf, known)
 	}
@@ -94,7 +94,7 @@ func TestVouch(t *testing.T) {
 	now += 2 * gather
 	c.Step(now, Message{From: 1, Epoch: 6, Body: &Heartbeat{N: 1}})
 	c.Step(now, Message{From: 1, Epoch: 6, Body: &Batch{First: 1, Head: 1, Records: make([]rescind.Record, 1)}})
-	c.Vouch(now, now, map[Origin]Position{1: pos(5, 9)})
+	c.SharedLog().Vouch(now, now, map[Origin]Position{1: pos(5, 9)})
 	c.Ready(now)
 	if r := c.Ready(now + gather); r.Commit == nil || len(r.Commit.Records) != 1 {
 		t.Errorf("a record of a later epoch: commit %+v", r.Commit)
@@ -109,7 +109,7 @@ func TestVouchFillsGaps(t *testing.T) {
 	if m := c.Members(0); len(m) != 1 || m[0].Behind != 9 {
 		t.Fatalf("members %+v", m)
 	}
-	c.Vouch(0, 0, map[Origin]Position{1: pos(5, 7)})
+	c.SharedLog().Vouch(0, 0, map[Origin]Position{1: pos(5, 7)})
 	if m := c.Members(0); m[0].Behind != 0 {
 		t.Errorf("members %+v", m)
 	}
@@ -125,7 +125,7 @@ func TestVouchForMany(t *testing.T) {
 	}
 	forgotten := 0
 	for now := time.Duration(0); now < time.Minute; now += time.Second {
-		c.Vouch(now, now, dead)
+		c.SharedLog().Vouch(now, now, dead)
 		c.Tick(now, 0)
 		r := c.Ready(now)
 		if r.Commit != nil {
@@ -142,7 +142,7 @@ func TestVouchForMany(t *testing.T) {
 func TestOriginKnownOnlyFromTheLogLeavesByReport(t *testing.T) {
 	for _, isMet := range []bool{false, true} {
 		c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Hour}, 0, 0)
-		c.Vouch(0, 0, map[Origin]Position{1: pos(5, 3)})
+		c.SharedLog().Vouch(0, 0, map[Origin]Position{1: pos(5, 3)})
 		if isMet {
 			c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Name: "one", Head: 3}})
 		}

@@ -322,10 +322,6 @@ type Transfer struct {
 	Portion    int    // records asked for in the last request
 }
 
-// Transfer returns the snapshot download in progress. The boolean result is false if there is no download, or if the
-// download is waiting for this node's disk.
-func (c *Core) Transfer() (t Transfer, under bool) { return c.snapshot.status() }
-
 func (s *snapshotTransfer) status() (t Transfer, waiting bool) {
 	d := s.download
 	if d == nil || d.paused {

@@ -242,7 +242,7 @@ func (s *staticMembership) advance(now time.Duration) {
 	}
 }
 
-// setMembers implements Core.SetMembers.
+// setMembers implements NamedMembers.SetMembers.
 func (s *staticMembership) setMembers(now time.Duration, names []string) error {
 	if err := CheckMembers(names); err != nil {
 		return err

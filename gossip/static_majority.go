@@ -26,8 +26,8 @@ type tally struct {
 	bound   time.Duration
 	bounded bool // true if the field bound holds a proven staleness bound
 
-	majority, everywhere uint64 // see Core.Majority
-	replaced             bool   // see Core.Replaced
+	majority, everywhere uint64 // see NamedMembers.Majority
+	replaced             bool   // see NamedMembers.Replaced
 
 	// listAt is when the member list last changed. A peer's echo (confirmation) of a heartbeat counts only if this node
 	// sent that heartbeat at or after listAt. If hasEarlier is true, the field named earlier holds the staleness bound

@@ -123,7 +123,7 @@ func (re *reconfiguration) follow(now time.Duration, l memberList) {
 // believes reports whether this node has reason to adopt the version l, which a peer announces.
 //
 // Any single peer may be compromised, so one announcement is enough only if l lies on the way to this node's own
-// setting, or if lossAccepted is true: an administrator has then declared the majority lost (Core.AcceptLoss).
+// setting, or if lossAccepted is true: an administrator has then declared the majority lost (NamedMembers.AcceptLoss).
 // Otherwise half of the members must have l, so that the others are too few to choose another list. If a change has
 // left this node behind, or if it joins during a change, two members that have l are enough. In the meantime, a member
 // whose list is one step ahead still counts towards majorities.

@@ -32,7 +32,7 @@ type recovery struct {
 	election *election
 
 	bootstrap    bool // Membership.Bootstrap
-	lossAccepted bool // an administrator has called Core.AcceptLoss, and this node has not recovered since
+	lossAccepted bool // an administrator has called NamedMembers.AcceptLoss, and this node has not recovered since
 
 	rounds witnessRounds
 }
@@ -166,9 +166,9 @@ func (rc *recovery) chooseIncarnation(now time.Duration) {
 }
 
 // canRecoverFrom reports whether this node may recover from the member whose configuration is r. Normally only a voter
-// qualifies. After Core.AcceptLoss, any member qualifies whose data directory is intact (has lost nothing). Such a
-// member may be unable to become a voter: after a restart, its peers must check it for a rollback, and too few of them
-// may be left.
+// qualifies. After NamedMembers.AcceptLoss, any member qualifies whose data directory is intact (has lost nothing).
+// Such a member may be unable to become a voter: after a restart, its peers must check it for a rollback, and too few
+// of them may be left.
 func (rc *recovery) canRecoverFrom(r *MemberConfig) bool {
 	isIntact := r != nil && r.Whole
 	return r.IsVoter() || rc.lossAccepted && isIntact
@@ -215,7 +215,7 @@ func (rc *recovery) areEnoughOthers(now time.Duration, set quorum.Set) bool {
 }
 
 // lossSuffices reports whether the members in set are enough to recover from, even without a majority. Any non-empty
-// set is enough once an administrator has called Core.AcceptLoss.
+// set is enough once an administrator has called NamedMembers.AcceptLoss.
 func (rc *recovery) lossSuffices(set quorum.Set) bool { return rc.lossAccepted && set != 0 }
 
 // firstSuffices handles a cluster that grows from one member to three. It returns true if both of these are true:
@@ -241,7 +241,7 @@ func (rc *recovery) becomeIntact() {
 	rc.tally.forgetEarlierBound() // a staleness bound from before a rollback would be wrong
 }
 
-// acceptLoss implements Core.AcceptLoss.
+// acceptLoss implements NamedMembers.AcceptLoss.
 func (rc *recovery) acceptLoss(now time.Duration) error {
 	if rc.state.pending.Whole {
 		return errors.New("this node has lost nothing; run the command on a member whose data directory was lost")
@@ -254,12 +254,12 @@ func (rc *recovery) acceptLoss(now time.Duration) error {
 }
 
 // observeNamesake processes the configuration r of another process that has this node's name. If that process has an
-// intact data directory, no data was lost, so observeNamesake cancels any earlier call of Core.AcceptLoss. Otherwise
-// both processes could become voters under one name.
+// intact data directory, no data was lost, so observeNamesake cancels any earlier call of NamedMembers.AcceptLoss.
+// Otherwise both processes could become voters under one name.
 func (rc *recovery) observeNamesake(r *MemberConfig) { rc.lossAccepted = rc.lossAccepted && !r.Whole }
 
 // learnList adopts a newer member list from a peer's configuration r, if there is enough evidence for that list. After
-// Core.AcceptLoss, one peer's report is enough.
+// NamedMembers.AcceptLoss, one peer's report is enough.
 func (rc *recovery) learnList(now time.Duration, r *MemberConfig) {
 	rc.reconfig.learnList(now, r, rc.lossAccepted)
 }

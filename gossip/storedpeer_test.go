@@ -17,7 +17,7 @@ func (m *mixedCluster) returnToDisks(replica, old mixedNode) {
 	m.awaitList(old)
 	m.run(HeartbeatEvery)
 	m.stop(successor, true)
-	if m.run(HeartbeatEvery); !old.Counted() {
+	if m.run(HeartbeatEvery); !old.Status().Counted {
 		m.t.Fatalf("the last member confirms no logout, and lists %+v", old.Members(m.now))
 	}
 	m.awaitFresh(old)
@@ -59,7 +59,7 @@ func TestDiskDoesNotRememberAReplicaAsAMember(t *testing.T) {
 		replica := m.replace(member)
 		m.stop(replica, false) // Nobody will report that it has left.
 		member = m.restart(member)
-		if members := member.Members(m.now); !member.Counted() {
+		if members := member.Members(m.now); !member.Status().Counted {
 			m.t.Errorf("the restarted member waits for %+v", members)
 		}
 	})
@@ -74,7 +74,7 @@ func TestDiskRemembersADepartureAtOnce(t *testing.T) {
 		m.run(50 * time.Millisecond)
 		m.stop(second, true)
 		second = m.restart(second)
-		if members := second.Members(m.now); !second.Counted() {
+		if members := second.Members(m.now); !second.Status().Counted {
 			m.t.Errorf("the restarted member waits for %+v", members)
 		}
 	})

@@ -32,7 +32,7 @@ func TestReplicaJoinsAStoreWithManyFormerMembers(t *testing.T) {
 				if got, want := next.set.Len(), first.set.Len(); got != want {
 					t.Errorf("the second replica holds %d of %d records", got, want)
 				}
-				if ignored := replica.Refused().Newcomers; ignored > 0 {
+				if ignored := replica.Stats().Refused.Newcomers; ignored > 0 {
 					t.Errorf("the first replica has ignored %d reports of unknown nodes", ignored)
 				}
 			})
@@ -205,8 +205,8 @@ func TestUsedStoreWaitsIfTheReplicasVanishBeforeItHasTheirList(t *testing.T) {
 	member = m.restart(member)
 	m.run(time.Second)
 	m.stop(replica, false)
-	if m.run(time.Minute); member.StoreWait(m.now) != WaitsForLostList {
-		t.Errorf("the member's reason to wait is %d", member.StoreWait(m.now))
+	if m.run(time.Minute); member.InMemory().StoreWait(m.now) != WaitsForLostList {
+		t.Errorf("the member's reason to wait is %d", member.InMemory().StoreWait(m.now))
 	}
 }
 

@@ -11,7 +11,7 @@ type StoreWait uint8
 // These are the reasons to wait.
 const (
 	WaitsForNothing     StoreWait = iota
-	WaitsForOtherStore            // A node in memory is running that this node cannot join; see [Core.OtherStore].
+	WaitsForOtherStore            // A node in memory is running that this node cannot join; see [MemoryList.OtherStore].
 	WaitsForSettledList           // The nodes in memory have no list yet, or its start time may still change.
 	WaitsForCopy                  // This node is copying the list.
 	WaitsForLostList              // The nodes in memory vanished before this node had their list.
@@ -19,11 +19,11 @@ const (
 )
 
 // StoreWait returns what a starting node with Config.Store waits for.
-func (c *Core) StoreWait(now time.Duration) StoreWait {
-	if s, ok := c.membership.(*storeMembership); ok {
+func (l MemoryList) StoreWait(now time.Duration) StoreWait {
+	if s, ok := l.core.membership.(*storeMembership); ok {
 		return s.wait(now)
 	}
-	return c.waitWithoutList(now)
+	return l.core.waitWithoutList(now)
 }
 
 func (s *storeMembership) wait(now time.Duration) StoreWait {

@@ -103,7 +103,7 @@ func (f *fleetWorld) add(knowsFleets bool) *replica {
 	r.core.SetHurry(false)
 	r.core.MarkFirstNode()
 	if knowsFleets {
-		r.core.SetDatabase(r)
+		r.core.SharedLog().SetDatabase(r)
 	}
 
 	ctx, cancel := context.WithCancel(context.Background())
@@ -185,7 +185,7 @@ func (r *replica) vouch() {
 	for origin, at := range held {
 		positions[gossip.Origin(origin)] = at
 	}
-	r.core.Vouch(r.cfg.Steady(), asOf, positions)
+	r.core.SharedLog().Vouch(r.cfg.Steady(), asOf, positions)
 }
 
 func (r *replica) store(ctx context.Context, commit *gossip.Commit) {

@@ -189,7 +189,7 @@ func TestRoundEndsWhateverIsAnswered(t *testing.T) {
 		}})
 		s.run(time.Second)
 	}
-	if s.nodes[0].core.CompareStats().Unanswered == 0 {
+	if s.nodes[0].core.Stats().Compared.Unanswered == 0 {
 		t.Error("the round is still under way")
 	}
 }

@@ -44,7 +44,7 @@ func (s *Sim) check(n *node) error {
 func (s *Sim) checkChanged(n *node) error {
 	s.confirm(n)
 	n.lacks = slices.DeleteFunc(n.lacks, func(a acked) bool { return s.holds(n, a) })
-	if n.core.Superseded() && !n.ghost {
+	if n.core.Clones().Superseded() && !n.ghost {
 		return fmt.Errorf("at %v: n%d stops, and no other process has its folder", s.now, n.index)
 	}
 	if err := s.checkStaleness(n); err != nil {
@@ -221,7 +221,7 @@ func (s *Sim) converged() error {
 			return fmt.Errorf("n%d is down", n.index)
 		}
 		if !n.core.Synced() {
-			q, _ := n.core.Quorum(s.now)
+			q, _ := n.core.Named().Quorum(s.now)
 			return fmt.Errorf("n%d has not synchronised: %s %q", n.index, q.Blocked, q.Notes)
 		}
 		if asOf, known := n.core.Staleness(s.now); !known || s.now-asOf > s.usualStaleness() {

@@ -23,7 +23,7 @@ func apart(t *testing.T, pairs int, d time.Duration) scenario {
 
 func (s scenario) identities() (all []string) {
 	for _, n := range s.nodes {
-		all = append(all, n.core.Identity())
+		all = append(all, n.core.Status().Identity)
 	}
 	return all
 }
@@ -42,7 +42,8 @@ func TestClustersMeet(t *testing.T) {
 	clear(s.cut)
 	s.run(15 * time.Second)
 	for i, n := range s.nodes {
-		m, _, met := n.core.Meeting()
+		status := n.core.Status()
+		m, met := status.Meeting, status.Merged
 		told := []string{m.Ours.String(), m.Theirs.String()}
 		if want := []string{is[i], is[(i+2)%4]}; !met || fmt.Sprint(told) != fmt.Sprint(want) {
 			t.Errorf("n%d says that %q have met; want %q", i, told, want)
@@ -61,8 +62,8 @@ func TestClustersMeet(t *testing.T) {
 	}
 	s.run(15 * time.Second)
 	for i, n := range s.nodes {
-		if _, _, met := n.core.Meeting(); met || n.core.Identity() != one {
-			t.Errorf("n%d after a restart: identity %s, met %v", i, n.core.Identity(), met)
+		if met := n.core.Status().Merged; met || n.core.Status().Identity != one {
+			t.Errorf("n%d after a restart: identity %s, met %v", i, n.core.Status().Identity, met)
 		}
 	}
 }
@@ -77,8 +78,8 @@ func TestManyClustersMeet(t *testing.T) {
 	said, at := 0, time.Duration(0)
 	for range 80 {
 		s.run(250 * time.Millisecond)
-		if _, last, met := s.nodes[0].core.Meeting(); met && last != at {
-			said, at = said+1, last
+		if status := s.nodes[0].core.Status(); status.Merged && status.MergedAt != at {
+			said, at = said+1, status.MergedAt
 		}
 	}
 	if is := s.identities(); slices.Min(is) != one || slices.Max(is) != one {
@@ -97,7 +98,7 @@ func TestSplitAtTheStart(t *testing.T) {
 	s.run(20 * time.Second)
 	is := s.identities()
 	for i, n := range s.nodes {
-		if _, _, met := n.core.Meeting(); met || is[i] == "" || is[i] != is[0] {
+		if met := n.core.Status().Merged; met || is[i] == "" || is[i] != is[0] {
 			t.Errorf("n%d: identity %q of %q, met %v", i, is[i], is, met)
 		}
 	}

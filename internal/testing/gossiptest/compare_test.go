@@ -40,7 +40,7 @@ func compareSets(t *testing.T, first, second []rescind.Record) (bytes int) {
 		if err := s.turn(); err != nil {
 			t.Fatal(err)
 		}
-		if s.now%time.Second == 0 && s.equal() == nil && s.nodes[0].core.CompareStats().Equal > 0 {
+		if s.now%time.Second == 0 && s.equal() == nil && s.nodes[0].core.Stats().Compared.Equal > 0 {
 			return s.compared
 		}
 	}

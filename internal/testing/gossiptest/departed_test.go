@@ -133,7 +133,7 @@ func TestLeaversTakeNoPlace(t *testing.T) {
 		t.Errorf("the newcomer is ready with %d records of 100", held)
 	}
 	for i := range p.nodes {
-		if n := p.nodes[i].core.TurnedAway(); n > 0 {
+		if n := p.nodes[i].core.Stats().TurnedAway; n > 0 {
 			t.Errorf("n%d turned %d messages away", i, n)
 		}
 	}

@@ -56,7 +56,7 @@ func (s *Sim) loadEdits(n *node) {
 		case !s.calm && s.rng.IntN(4) == 0:
 			s.crash(n)
 		default:
-			s.broken = errors.Join(s.broken, n.core.SetMembers(s.now, e.names))
+			s.broken = errors.Join(s.broken, n.core.Named().SetMembers(s.now, e.names))
 			s.touched(n)
 		}
 		return true

@@ -20,7 +20,7 @@ func (s scenario) namesake() int {
 }
 
 func (s scenario) quorum(i int) gossip.Quorum {
-	q, _ := s.nodes[i].core.Quorum(s.now)
+	q, _ := s.nodes[i].core.Named().Quorum(s.now)
 	return q
 }
 
@@ -98,7 +98,7 @@ func TestNamesakeAcceptsNoLoss(t *testing.T) {
 			s.sever(3, 0, 1, 2)
 		}
 		x := s.namesake()
-		if err := s.nodes[x].core.AcceptLoss(); (err != nil) != hearsHolder {
+		if err := s.nodes[x].core.Named().AcceptLoss(); (err != nil) != hearsHolder {
 			t.Errorf("it hears the holder: %v, and the error is %v", hearsHolder, err)
 		}
 		clear(s.cut)
@@ -173,11 +173,11 @@ func TestNamesakeThatWasNoted(t *testing.T) {
 		if s.nodes[1].disk.memberConfig.Whole {
 			t.Error("a new folder counts on the word of two that are not a majority")
 		}
-		if err := s.nodes[1].core.AcceptLoss(); err != nil {
+		if err := s.nodes[1].core.Named().AcceptLoss(); err != nil {
 			t.Fatal(err)
 		}
 		s.run(5 * time.Second)
-		if !s.nodes[0].core.Replaced() {
+		if !s.nodes[0].core.Named().Replaced() {
 			t.Error("the earlier holder of the name goes on")
 		}
 		followAdvice(s)

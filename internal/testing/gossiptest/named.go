@@ -103,7 +103,7 @@ func (s *Sim) endChanges() {
 		if n.core == nil {
 			return
 		}
-		if q, _ := n.core.Quorum(s.now); q.List > latest.List {
+		if q, _ := n.core.Named().Quorum(s.now); q.List > latest.List {
 			latest = q
 		}
 	}
@@ -111,7 +111,7 @@ func (s *Sim) endChanges() {
 		return
 	}
 	for _, n := range s.nodes[:latest.Size] {
-		if q, _ := n.core.Quorum(s.now); q.List != latest.List || q.Before != nil {
+		if q, _ := n.core.Named().Quorum(s.now); q.List != latest.List || q.Before != nil {
 			return
 		}
 	}
@@ -136,7 +136,7 @@ func (s *Sim) confirm(n *node) {
 	if !s.opt.Named {
 		return
 	}
-	majority, _ := n.core.Majority()
+	majority, _ := n.core.Named().Majority()
 	for ; n.acknowledged < majority; n.acknowledged++ {
 		a := acked{n.index, gossip.Position{Epoch: n.disk.epoch, Seq: n.acknowledged + 1}, n.own[n.acknowledged], s.now}
 		s.acked = append(s.acked, a)

@@ -86,7 +86,7 @@ func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 	for name, mend := range map[string]func(scenario){
 		"it is started again": func(s scenario) { s.apart = 0; s.up(3) },
 		"the loss is accepted": func(s scenario) {
-			if err := s.nodes[2].core.AcceptLoss(); err != nil {
+			if err := s.nodes[2].core.Named().AcceptLoss(); err != nil {
 				s.t.Error(err)
 			}
 		},
@@ -108,7 +108,7 @@ func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 			before := len(s.acked)
 			s.writes(0, 3)
 			s.run(3 * time.Second)
-			q, _ := s.nodes[0].core.Quorum(s.now)
+			q, _ := s.nodes[0].core.Named().Quorum(s.now)
 			if said := strings.Join(q.Notes, "\n"); len(s.acked) > before ||
 				!strings.Contains(said, "n3 cannot be reached: restart") {
 				t.Errorf("%d revocations are acknowledged, want %d; %s says %q", len(s.acked), before, s.nodes[0].name, said)
@@ -116,7 +116,7 @@ func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 			mend(s)
 			s.run(10 * time.Second)
 			s.complete(2)
-			if q, _ := s.nodes[0].core.Quorum(s.now); q.Size != 3 || q.Before != nil || q.Blocked != "" ||
+			if q, _ := s.nodes[0].core.Named().Quorum(s.now); q.Size != 3 || q.Before != nil || q.Blocked != "" ||
 				len(s.acked) == before {
 				t.Errorf("after it was mended: %+v, %d revocations are acknowledged", q, len(s.acked))
 			}
@@ -145,7 +145,7 @@ func TestTwoChanges(t *testing.T) {
 	s.apart = 2
 	s.writes(0, 3)
 	s.run(2 * time.Second) // Each step checks the bounds of the three.
-	if q, _ := s.nodes[0].core.Quorum(s.now); q.Before == nil {
+	if q, _ := s.nodes[0].core.Named().Quorum(s.now); q.Before == nil {
 		t.Errorf("two of five have brought a list into force: %+v", q)
 	}
 }

@@ -91,7 +91,8 @@ func TestReconciliationMakesReady(t *testing.T) {
 	for end := s.now + 2*time.Minute; third.core == nil || !third.core.Synced(); {
 		s.run(tick)
 		if s.now > end {
-			t.Logf("%+v lacks %d, holds %d, %d", third.core.CompareStats(), s.lacks(2), third.set.Len(), s.nodes[0].set.Len())
+			t.Logf("%+v lacks %d, holds %d, %d", third.core.Stats().Compared,
+				s.lacks(2), third.set.Len(), s.nodes[0].set.Len())
 			t.Fatal("it is never synchronised")
 		}
 	}

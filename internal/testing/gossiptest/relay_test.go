@@ -143,8 +143,8 @@ func TestTransferFromSlowSources(t *testing.T) {
 	s.latency = 600 * time.Millisecond
 	s.up(joiner)
 	s.run(12 * time.Second)
-	if transfer, under := s.nodes[joiner].core.Transfer(); under {
-		t.Errorf("it has not ended: %+v", transfer)
+	if status := s.nodes[joiner].core.Status(); status.Downloading {
+		t.Errorf("it has not ended: %+v", status.Transfer)
 	}
 	s.holdsAll(joiner)
 }

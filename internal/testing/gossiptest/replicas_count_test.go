@@ -70,8 +70,8 @@ func all(replicas []*replica, is func(*replica) bool) func() bool {
 func not(is func(*replica) bool) func(*replica) bool { return func(r *replica) bool { return !is(r) } }
 
 func isReady(r *replica) bool       { return r.readyAt != 0 }
-func isProvisional(r *replica) bool { return r.core.Decisions().Provisional }
-func isInMinority(r *replica) bool  { return r.core.Decisions().Minority }
+func isProvisional(r *replica) bool { return r.core.InMemory().Decisions().Provisional }
+func isInMinority(r *replica) bool  { return r.core.InMemory().Decisions().Minority }
 
 func (f *fleet) serves(r *replica) bool { return f.verdict(r, f.wall(r)) == rescind.Valid }
 
@@ -83,7 +83,7 @@ func (f *fleet) confirms(r *replica) bool {
 			holders = append(holders, q.origin)
 		}
 	}
-	return isReady(r) && r.core.Decisions().Confirms(f.ack(), holders)
+	return isReady(r) && r.core.InMemory().Decisions().Confirms(f.ack(), holders)
 }
 
 func strangers(n int, response survey.Response) map[string]survey.Response {
@@ -135,7 +135,8 @@ func TestReplicasStartAList(t *testing.T) {
 			s.scaleTo(tc.replicas, nil)
 			s.throughout((tc.seconds-1)*time.Second, "the replicas wait", all(s.replicas, not(isReady)))
 			if tc.seconds == never {
-				if evidence := s.replicas[0].core.Decisions().Evidence(); !strings.Contains(evidence, "stranger1") {
+				evidence := s.replicas[0].core.InMemory().Decisions().Evidence()
+				if !strings.Contains(evidence, "stranger1") {
 					t.Errorf("the evidence %q omits a silent address", evidence)
 				}
 				return
@@ -145,7 +146,7 @@ func TestReplicasStartAList(t *testing.T) {
 			hasState := func(isUndated bool) func(*replica) bool {
 				return func(r *replica) bool {
 					return s.serves(r) && isProvisional(r) == tc.provisional && s.confirms(r) != tc.provisional &&
-						(r.core.ListStart() == gossip.Always) == isUndated
+						(r.core.InMemory().ListStart() == gossip.Always) == isUndated
 				}
 			}
 			s.throughout(50*time.Second, "the list's state", all(s.replicas, hasState(tc.isUndated)))

@@ -24,7 +24,7 @@ func TestAnIntroducedReplicaPreventsASecondList(t *testing.T) {
 	old := s.running(1)[0]
 	added := s.startOnSecondNetwork(3)
 	s.throughout(90*time.Second, "the new replicas wait", all(added, not(isReady)))
-	if evidence := added[0].core.Decisions().Evidence(); !strings.Contains(evidence, old.name+" answers") {
+	if evidence := added[0].core.InMemory().Decisions().Evidence(); !strings.Contains(evidence, old.name+" answers") {
 		t.Errorf("the evidence %q omits the old replica", evidence)
 	}
 	s.users = nil // What follows is a total restart.

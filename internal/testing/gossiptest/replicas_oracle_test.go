@@ -103,7 +103,7 @@ func (o *oracle) findable(f *fleet, r *replica) *replica {
 
 func (o *oracle) check(f *fleet) error {
 	for _, r := range f.replicas {
-		if start := r.core.ListStart(); start != o.starts[r] {
+		if start := r.core.InMemory().ListStart(); start != o.starts[r] {
 			o.startChanged(f, r, start)
 		}
 	}
@@ -152,7 +152,8 @@ func (o *oracle) checkPairs(f *fleet) {
 			if f.connected(r, q) || isResolved && !f.areApart(r, q) {
 				o.holdsFor(f.now, condition{"finds", r, q})
 			}
-			isBehind := f.connected(r, q) && f.connected(q, r) && f.now >= f.pagesAt && !r.covers(q.core.ListStart())
+			isBehind := f.connected(r, q) && f.connected(q, r) && f.now >= f.pagesAt &&
+				!r.covers(q.core.InMemory().ListStart())
 			if isBehind && o.holdsFor(f.now, condition{"is behind", r, q}) > spreadTime {
 				o.fail("rule 3: %s has not taken the start time of %s", r.name, q.name)
 			}

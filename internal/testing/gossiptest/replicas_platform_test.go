@@ -126,7 +126,7 @@ func (f *fleet) sight(r, q *replica) (seen survey.Sighting) {
 func (f *fleet) takeSurvey(r *replica) {
 	switch s := r.survey; {
 	case f.now < r.surveyAt:
-	case s == nil && r.core.Decisions().WantsSurvey:
+	case s == nil && r.core.InMemory().Decisions().WantsSurvey:
 		r.survey, r.surveyAt = &gossip.Survey{At: f.now, HasNATS: f.nats}, f.now+fleetTick
 		if f.gossip {
 			r.surveyAt += f.surveyGossip(r, r.survey)
@@ -138,7 +138,7 @@ func (f *fleet) takeSurvey(r *replica) {
 		if f.bug != nil {
 			f.bug(r, s)
 		}
-		r.core.ObserveSurvey(f.now, *s)
+		r.core.InMemory().ObserveSurvey(f.now, *s)
 		r.survey, r.surveyAt = nil, s.At+gossip.SurveyEvery
 	}
 }
@@ -155,7 +155,7 @@ func (f *fleet) surveyGossip(r *replica, s *gossip.Survey) (takes time.Duration)
 		seed.Addresses, s.Sightings[address] = append(seed.Addresses, address), survey.Sighting{Response: response}
 	}
 	s.Seeds = []survey.Seed{seed}
-	reached, missing := r.core.SurveyTargets(f.now)
+	reached, missing := r.core.InMemory().SurveyTargets(f.now)
 	for q := range r.roster {
 		if slices.Contains(reached, q.origin) || slices.Contains(missing, q.origin) {
 			s.Addresses[q.origin], s.Sightings[q.name] = q.name, f.sight(r, q)

@@ -70,7 +70,7 @@ func TestReplicasChangeDuringAPartition(t *testing.T) {
 }
 
 func (s site) works(r *replica) bool {
-	return s.serves(r) && s.confirms(r) && r.core.Decisions().Majority
+	return s.serves(r) && s.confirms(r) && r.core.InMemory().Decisions().Majority
 }
 
 func TestAReturningMinorityCausesNo503(t *testing.T) {
@@ -106,5 +106,7 @@ func TestAFixedHostNameThatDoesNotExistIsTriedAgain(t *testing.T) {
 	s := newSite(t, "gossip nats")
 	s.fixedSeeds, s.listsNobody = true, true
 	r := s.running(2)[0]
-	s.throughout(10*time.Second, "the replica keeps looking", func() bool { return r.core.Decisions().WantsSurvey })
+	s.throughout(10*time.Second, "the replica keeps looking", func() bool {
+		return r.core.InMemory().Decisions().WantsSurvey
+	})
 }

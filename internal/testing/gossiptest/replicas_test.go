@@ -168,7 +168,8 @@ func (f *fleet) pass(d time.Duration) error {
 // hasOneList reports whether all replicas are ready, have one start time, and have confirmed all their logouts.
 func (f *fleet) hasOneList() bool {
 	return !slices.ContainsFunc(f.replicas, func(r *replica) bool {
-		return r.readyAt == 0 || len(r.waiting) > 0 || r.core.ListStart() != f.replicas[0].core.ListStart()
+		return r.readyAt == 0 || len(r.waiting) > 0 ||
+			r.core.InMemory().ListStart() != f.replicas[0].core.InMemory().ListStart()
 	})
 }
 

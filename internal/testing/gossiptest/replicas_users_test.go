@@ -35,7 +35,7 @@ type confirmedLogout struct {
 // verdict returns r's answer to a token that r has no record of.
 func (f *fleet) verdict(r *replica, issuedAt rescind.Millis) rescind.Verdict {
 	switch {
-	case r.readyAt == 0, !r.covers(issuedAt) && r.core.Decisions().AwaitsOlderList:
+	case r.readyAt == 0, !r.covers(issuedAt) && r.core.InMemory().Decisions().AwaitsOlderList:
 		return rescind.Unknown
 	case !r.covers(issuedAt):
 		return rescind.Predated
@@ -57,8 +57,8 @@ func (u *users) act(f *fleet) {
 		if r.readyAt == 0 {
 			continue
 		}
-		if u.firstLogin == 0 && !r.core.Decisions().Provisional {
-			u.firstLogin = r.core.ListStart()
+		if u.firstLogin == 0 && !r.core.InMemory().Decisions().Provisional {
+			u.firstLogin = r.core.InMemory().ListStart()
 		}
 		if u.firstLogin != 0 && f.verdict(r, u.firstLogin) == rescind.Predated {
 			f.oracle.fail("%w at %s", errGoodToken, r.name)
@@ -73,7 +73,7 @@ func (u *users) act(f *fleet) {
 // checkLogouts allows a confirmed logout to pass at r in two cases: r has said that its list is provisional, or r
 // states a staleness that covers the logout. Without reject, a partition also excuses r until its logouts have spread.
 func (u *users) checkLogouts(f *fleet, r *replica) {
-	if r.core.Decisions().Provisional || !f.reject && f.healsAt != 0 && f.now < f.healsAt+spreadTime {
+	if r.core.InMemory().Decisions().Provisional || !f.reject && f.healsAt != 0 && f.now < f.healsAt+spreadTime {
 		return
 	}
 	allowed := max(f.staleness(r), settleTime)

@@ -190,7 +190,7 @@ func (f *fleet) run(r *replica) {
 	}
 	r.stepDeferred()
 	f.work(r)
-	r.core.SetConditions(gossip.Conditions{
+	r.core.InMemory().SetConditions(gossip.Conditions{
 		RejectStale: f.reject, Ack: f.ack(), NATSServer: r.natsServer, NATSDown: f.nats && !f.isOnNATS(r),
 		Foreign: f.hasOtherKey,
 	})
@@ -198,12 +198,12 @@ func (f *fleet) run(r *replica) {
 	r.tickAt = r.core.Next()
 	f.takeSurvey(r)
 	f.work(r)
-	if start := r.core.ListStart(); r.readyAt == 0 && start != 0 && f.wall(r) >= start {
+	if start := r.core.InMemory().ListStart(); r.readyAt == 0 && start != 0 && f.wall(r) >= start {
 		r.readyAt = f.now
 		f.note("%s is ready", r.name)
 	}
 	f.confirm(r)
-	if r.stopBy != 0 && (r.core.Decisions().MayStop(r.stopBy-handOver) || f.now >= r.stopBy) {
+	if r.stopBy != 0 && (r.core.InMemory().Decisions().MayStop(r.stopBy-handOver) || f.now >= r.stopBy) {
 		r.core.Leave()
 		f.work(r)
 		f.kill(r)
@@ -308,7 +308,7 @@ func (f *fleet) confirm(r *replica) {
 				holders = append(holders, o)
 			}
 		}
-		if !r.core.Decisions().Confirms(f.ack(), holders) {
+		if !r.core.InMemory().Decisions().Confirms(f.ack(), holders) {
 			return
 		}
 		f.oracle.confirmed(f, r, r.waiting[0])
@@ -322,5 +322,5 @@ func (r *replica) holds(l *logout) bool {
 
 // covers reports whether r holds a list that claims to know every logout of a token issued at the given time.
 func (r *replica) covers(issuedAt rescind.Millis) bool {
-	return r.core.ListStart() != 0 && r.core.ListStart() <= issuedAt
+	return r.core.InMemory().ListStart() != 0 && r.core.InMemory().ListStart() <= issuedAt
 }

@@ -36,7 +36,7 @@ func (s *Sim) reload(n *node) {
 	if names := s.setting(); slices.Contains(names, n.name) && !n.ghost {
 		n.setting = names
 		s.note("%s loads the setting", n.name)
-		s.broken = errors.Join(s.broken, n.core.SetMembers(s.now, names))
+		s.broken = errors.Join(s.broken, n.core.Named().SetMembers(s.now, names))
 		s.touched(n)
 	}
 }

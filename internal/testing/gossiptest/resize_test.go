@@ -160,7 +160,7 @@ func TestAddedNodesBootstrapNoSecondCluster(t *testing.T) {
 	s := newResizing(t, 1, 3)
 	s.setSize(3)
 	s.run(time.Second)
-	if err := s.nodes[1].core.AcceptLoss(); err != nil { // like cluster.bootstrap, this lets a majority bootstrap
+	if err := s.nodes[1].core.Named().AcceptLoss(); err != nil { // This lets a majority bootstrap.
 		t.Fatal(err)
 	}
 	s.run(6 * time.Second)

@@ -41,7 +41,7 @@ func TestRogueNamesMembers(t *testing.T) {
 	if !s.nodes[2].core.Synced() {
 		t.Error("a node that was told of other members once is not ready")
 	}
-	if s.nodes[0].core.NamedElsewhere() != nil {
+	if s.nodes[0].core.Named().NamedElsewhere() != nil {
 		t.Error("a node believes for good what somebody said once")
 	}
 }
@@ -139,7 +139,7 @@ func TestRogueAmongNamed(t *testing.T) {
 			s.tell(s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "n1", Roll: say(s)}))
 			s.run(5 * time.Second)
 			for i, n := range s.nodes {
-				q, _ := n.core.Quorum(s.now)
+				q, _ := n.core.Named().Quorum(s.now)
 				if !s.known(i) || len(q.Names) != 3 || !q.Whole {
 					t.Errorf("n%d: bound %v, %+v", i, s.known(i), q)
 				}
@@ -160,7 +160,7 @@ func TestRogueReplacesNobody(t *testing.T) {
 	for range 100 {
 		s.run(tick)
 		for i, n := range s.nodes {
-			if n.core.Replaced() {
+			if n.core.Named().Replaced() {
 				t.Fatalf("n%d ends", i)
 			}
 		}
@@ -180,7 +180,7 @@ func TestRogueUnderANameThatIsDown(t *testing.T) {
 	s.run(3 * time.Second)
 	s.up(1)
 	s.run(3 * time.Second)
-	if q, _ := s.nodes[1].core.Quorum(s.now); !q.Whole || !s.known(1) {
+	if q, _ := s.nodes[1].core.Named().Quorum(s.now); !q.Whole || !s.known(1) {
 		t.Errorf("n1 does not count any more: %+v", q)
 	}
 }
@@ -245,7 +245,7 @@ func TestCompromisedMemberOnce(t *testing.T) {
 			}
 			s.run(5 * time.Second)
 			for _, i := range []int{0, 2} {
-				q, _ := s.nodes[i].core.Quorum(s.now)
+				q, _ := s.nodes[i].core.Named().Quorum(s.now)
 				asOf, known := s.nodes[i].core.Staleness(s.now)
 				if !known || s.now-asOf > time.Second || len(q.Names) != 3 || !q.Whole {
 					t.Errorf("n%d: bound %v, %v, %+v", i, known, s.now-asOf, q)

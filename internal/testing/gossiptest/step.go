@@ -273,7 +273,7 @@ func (s *Sim) acknowledge(n *node) {
 	if s.opt.Named {
 		return // With named members, Sim.confirm records a revocation once a majority has stored it.
 	}
-	if !n.core.Counted() {
+	if !n.core.Status().Counted {
 		return // A real node would not report the revocation as complete.
 	}
 	for i, r := range n.own[n.acknowledged:n.core.Durable()] {
