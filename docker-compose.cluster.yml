@@ -33,6 +33,10 @@ x-node: &node
     timeout: 4s
     retries: 15
 
+# For a page with plots, mount a directory that user 65532 may write:
+#
+#   docker compose -f docker-compose.cluster.yml run --rm -v "$PWD/pages:/pages" load --out /pages/load.html
+#
 # Compose names an image after each of these services. A build fails if two services export one name.
 x-bench: &bench
   build:
