@@ -43,8 +43,8 @@ func TestExpressionsInTablesCompile(t *testing.T) {
 	span := regexp.MustCompile("`[^`]+`")
 	expression := regexp.MustCompile(`^(\w+: )?[\w.]+[({].*[)}](\.\w+)*$`)
 
-	// These belong to the reader, to GORM and to pgx. The library's module must require neither of the two.
-	notOurs := []string{"cors(mux)", "db.DB()", "stdlib.OpenDBFromPool(pool)"}
+	// These belong to GORM and to pgx. The library's module must require neither of the two.
+	notOurs := []string{"db.DB()", "stdlib.OpenDBFromPool(pool)"}
 
 	compiled := compiledSources(t)
 	for _, page := range files(t, "docs/library", ".md") {
