@@ -62,7 +62,7 @@ func openDatabaseBackend(n *Node) (*databaseBackend, error) {
 		Address: d.gossipAddress, Now: cfg.Now, Steady: steady, Logger: n.log, HasNoTransport: cfg.isStandalone(),
 	})
 	d.fleet = &fleetReplica{Log: d.Log, network: n.network, acks: &n.writer.acks, left: map[gossip.Origin]bool{}}
-	sessionstore.Set(n, sessionstore.NewSQL(cfg.SQL, cfg.Cluster))
+	n.sessions = sessionstore.NewSQL(cfg.SQL, cfg.Cluster)
 	return d, nil
 }
 

@@ -27,8 +27,6 @@ type knownTokens = nodeapi.KnownTokens
 //   - To observe the node: Ready, Failed, Err, Alive, Status, Staleness and Watch.
 //   - To operate it: SetPolicy, SetTransportKeys, SetMembers, Forget, AcceptLoss, Backup, Restore, Shutdown and Close.
 type Node struct {
-	//lint:ignore U1000 sessionstore.Of reaches this field.
-	sessionRows
 	knownTokens
 	typeName
 
@@ -45,6 +43,8 @@ type Node struct {
 	pauses  replica.Pauses
 	records *recordSet
 	events  hub
+
+	sessions sessionstore.Store // nil without a database
 
 	natsServer  embeddedNATS
 	writer      *writer
@@ -74,8 +74,9 @@ type keyedParts struct {
 // settings.
 type startConfig struct{ cfg Config }
 
-// sessionRows is the unexported name under which a Node embeds its table of sessions.
-type sessionRows = sessionstore.Holder
+// SessionStore returns the table in which package sessions keeps its rows, or nil if the node has no database. It is
+// not for applications.
+func (n *Node) SessionStore() sessionstore.Store { return n.sessions }
 
 // newNode returns a node with the components that a backend needs in order to open.
 func newNode(cfg Config) *Node {

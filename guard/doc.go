@@ -45,6 +45,7 @@
 //	serve a readiness probe                          Ready
 //	serve a load balancer's probe                    ReadyFresh
 //	reach the list of revocations                    Node
+//	build package sessions; not for applications     Host
 //	print the guard without its secrets              String
 //	do the same for %#v                              GoString
 //	shut down, before you close the database         Close

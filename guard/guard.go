@@ -44,8 +44,6 @@ type Node interface {
 
 // Guard checks and ends the tokens of one issuer. It is safe for concurrent use.
 type Guard struct {
-	//lint:ignore U1000 host.Of reaches this field.
-	sessionHost
 	secret.Named[Guard]
 
 	node      Node
@@ -60,6 +58,7 @@ type Guard struct {
 	log       *slog.Logger
 	backend   secret.Pointer[Backend] // nil unless the guard owns its node
 
+	host   host.Host
 	closed atomic.Bool
 
 	first    *firstToken
@@ -94,7 +93,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	if err := g.checkNames(); err != nil {
 		return nil, errors.Join(err, g.Close())
 	}
-	host.Of(g).Go(g.verifier.WatchNames)
+	g.host.Go(g.verifier.WatchNames)
 	return g, nil
 }
 
@@ -183,7 +182,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 	g.noteProtect = sync.OnceFunc(func() { close(g.protects) })
 	g.hostSessions(cfg.Lifetime)
 	if len(keyFiles.paths) > 0 {
-		host.Of(g).Go(func(ctx context.Context) { g.rereadKeys(ctx, keyFiles) })
+		g.host.Go(func(ctx context.Context) { g.rereadKeys(ctx, keyFiles) })
 	}
 	return g, nil
 }
@@ -214,7 +213,7 @@ func (g *Guard) Close() error {
 	if wasClosed := g.closed.Swap(true); !wasClosed && g.backend.Get() != nil {
 		g.verifier.RenewLinks(context.Background())
 	}
-	host.Of(g).Close()
+	g.host.Close()
 	defer g.verifier.Close()
 	if g.backend.Get() == nil {
 		return nil

@@ -9,7 +9,6 @@ import (
 	"net/netip"
 
 	"rescind"
-	"rescind/guard/internal/host"
 	"rescind/internal/base/misprint"
 	"rescind/internal/base/problem"
 	"rescind/internal/base/userfile"
@@ -62,14 +61,14 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 		asked.Remote = peer.Addr().Unmap().String()
 	}
 	route := logout.Route{
-		Places:         host.Of(g).LogoutPlaces(),
+		Places:         g.host.LogoutPlaces(),
 		TrustedOrigins: g.origins,
 		Everywhere:     everywhere,
 
 		// The guard ignores every query parameter. With ack or timeout, a client could weaken its logout.
 		Ignores: func(string) bool { return true },
 	}
-	logout.AlsoClear(&route, host.Of(g).ClearCookies)
+	logout.AlsoClear(&route, g.host.ClearCookies)
 
 	tokens, err := g.logouts.Serve(w, r, route, asked)
 	if len(tokens) > 0 {

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 
 	"rescind"
-	"rescind/guard/internal/host"
 	"rescind/internal/base/secret"
 	"rescind/internal/protocol/offline"
 	"rescind/token"
@@ -91,7 +90,7 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	if records {
 		g.recordSettings(ctx, recorder, cfg)
 	}
-	host.Of(g).Go(g.verifier.WatchNames)
+	g.host.Go(g.verifier.WatchNames)
 	return g, nil
 }
 

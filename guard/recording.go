@@ -5,7 +5,6 @@ package guard
 import (
 	"context"
 
-	"rescind/guard/internal/host"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/issuerrow"
 	"rescind/token"
@@ -59,7 +58,7 @@ func (g *Guard) recordSettings(ctx context.Context, recorder settingsRecorder, c
 
 	entry := cfg.entry(*g.issuer.Get())
 	recorder.RecordSettings(ctx, g.verifier, entry)
-	host.Of(g).Go(func(ctx context.Context) { g.recordAfterFirstToken(ctx, recorder, entry) })
+	g.host.Go(func(ctx context.Context) { g.recordAfterFirstToken(ctx, recorder, entry) })
 }
 
 // harmlessNames implements token.Recorded.Harmless. A guard without a name also looks each token up under its iss. The

@@ -58,11 +58,12 @@ func (g *Guard) LogoutSession(ctx context.Context, sid string) error {
 	return nil
 }
 
-// sessionHost is the unexported name under which a Guard embeds what package sessions needs.
-type sessionHost = host.Holder
+// Host returns the parts of the guard that package sessions builds on. It is not for applications, and its result may
+// change in any release.
+func (g *Guard) Host() *host.Host { return &g.host }
 
 func (g *Guard) hostSessions(lifetime time.Duration) {
-	h := host.Of(g)
+	h := &g.host
 	h.Issuer = g.issuer
 	h.IsKeyless = g.keyless
 	h.Lifetime = lifetime

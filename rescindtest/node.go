@@ -27,17 +27,15 @@ type Trouble struct {
 //
 // A guard on a Node can run package sessions, whose rows the Node then keeps in memory.
 type Node struct {
-	//lint:ignore U1000 sessionstore.Of reaches this field.
-	sessionRows
-
-	lone    *replica.Lone
-	trouble atomic.Pointer[Trouble] // never nil
+	sessions sessionstore.Store
+	lone     *replica.Lone
+	trouble  atomic.Pointer[Trouble] // never nil
 
 	extending sync.Mutex // ExtendLifetime holds it.
 }
 
-// sessionRows is the unexported name under which a Node embeds its table of sessions.
-type sessionRows = sessionstore.Holder
+// SessionStore returns the table in which package sessions keeps its rows. It is not for applications.
+func (n *Node) SessionStore() sessionstore.Store { return n.sessions }
 
 var _ interface {
 	token.FreshChecker
@@ -55,7 +53,7 @@ var _ interface {
 func NewNode(now func() time.Time) *Node {
 	n := new(Node)
 	n.SetTrouble(Trouble{})
-	sessionstore.Set(n, sessionstore.NewMemory())
+	n.sessions = sessionstore.NewMemory()
 	n.lone = replica.NewLone(replica.LoneConfig{
 		Now:         now,
 		MaxLifetime: token.DefaultMaxLifetime,

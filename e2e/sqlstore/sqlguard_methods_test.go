@@ -42,6 +42,7 @@ var methodTests = map[string]func(*testing.T, pair){
 	"Rotate":           testRotate,
 	"UseOnce":          testUseOnce,
 	"UntilLogout":      testUntilLogout,
+	"Host":             testHost,
 	"Node":             testNode,
 	"Ready":            testReady,
 	"ReadyFresh":       testReadyFresh,
@@ -345,4 +346,10 @@ func testClose(t *testing.T, p pair) {
 		}
 	}
 	p.expect(t, checkByMethod, own, token.ErrRevoked)
+}
+
+func testHost(t *testing.T, p pair) {
+	if got, want := p.at.Host().Logouts.Node, p.at.Node(); got != want {
+		t.Errorf("the host logs out at %v, want the guard's node %v", got, want)
+	}
 }

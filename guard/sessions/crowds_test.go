@@ -38,9 +38,8 @@ func (s *countingStore) GetAll(ctx context.Context, ids []string) ([]sessionstor
 
 func TestLoginAmongManySessionsReadsFewRows(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		node := rescindtest.NewNode(time.Now)
 		store := &countingStore{Store: sessionstore.NewMemory()}
-		sessionstore.Set(node, store)
+		node := nodeWithRows(store)
 		a := appOn(t, node, sessions.Config{})
 		var all []sessions.Tokens
 		wantReads := func(logins int, most int64) {
@@ -120,7 +119,7 @@ func TestLoginFinishesTheEndOfAClosedSession(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		a := newApp(t, sessions.Config{})
 		closed := a.login("ada")
-		wantNil(t, sessionstore.Of(a.node).Close(t.Context(), []string{closed.SessionID}))
+		wantNil(t, a.store().Close(t.Context(), []string{closed.SessionID}))
 		a.login("ada")
 		a.wantEnded(closed)
 	})

@@ -11,7 +11,6 @@ import (
 
 	"rescind/guard/sessions"
 	"rescind/internal/storage/sessionstore"
-	"rescind/rescindtest"
 )
 
 // endings are the ways in which a request's context ends after 100 ms.
@@ -101,8 +100,7 @@ func (s hangingUpStore) Rotate(ctx context.Context, from []byte, next sessionsto
 func TestContextThatEndsAfterTheCommitFailsNothing(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		ctx, hangUp := context.WithCancel(t.Context())
-		node := rescindtest.NewNode(time.Now)
-		sessionstore.Set(node, hangingUpStore{Store: sessionstore.NewMemory(), hangUp: hangUp})
+		node := nodeWithRows(hangingUpStore{Store: sessionstore.NewMemory(), hangUp: hangUp})
 		a := appOn(t, node, sessions.Config{})
 		first := a.login("ada")
 		second := a.login("ada")

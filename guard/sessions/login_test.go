@@ -10,7 +10,6 @@ import (
 	"rescind"
 	"rescind/guard/sessions"
 	"rescind/internal/storage/sessionstore"
-	"rescind/rescindtest"
 )
 
 // stallingStore is a database whose synchronous standby can stall. An insert then fails, and commits later.
@@ -49,9 +48,8 @@ func TestFailedLoginIsNoDevice(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
-				node := rescindtest.NewNode(time.Now)
 				store := &stallingStore{Store: sessionstore.NewMemory()}
-				sessionstore.Set(node, store)
+				node := nodeWithRows(store)
 				config := sessions.Config{MaxPerUser: 3}
 				a := appOn(t, node, config)
 				phone := a.login("ada")
@@ -83,9 +81,8 @@ func (s *slowStore) Insert(ctx context.Context, row sessionstore.Row) error {
 }
 
 func TestAbandonedLoginIsNoDevice(t *testing.T) {
-	node := rescindtest.NewNode(time.Now)
 	store := &slowStore{Store: sessionstore.NewMemory(), during: func() {}}
-	sessionstore.Set(node, store)
+	node := nodeWithRows(store)
 	a := appOn(t, node, sessions.Config{MaxPerUser: 1})
 	phone := a.login("ada")
 

@@ -18,7 +18,7 @@ import (
 // loginAndLoseRow returns the tokens of a session whose row a failover has lost.
 func (a app) loginAndLoseRow(user string) sessions.Tokens {
 	tokens := a.login(user)
-	wantNil(a.t, sessionstore.Of(a.node).Delete(a.t.Context(), []string{tokens.SessionID}))
+	wantNil(a.t, a.store().Delete(a.t.Context(), []string{tokens.SessionID}))
 	return tokens
 }
 
@@ -78,7 +78,7 @@ func TestLogoutEverywhereAfterALostRotation(t *testing.T) {
 		tokens := a.login("ada")
 		before := a.rows()[0]
 		tokens = a.refresh(tokens)
-		must(sessionstore.Of(a.node).Rotate(t.Context(), a.rows()[0].TokenHash, before))
+		must(a.store().Rotate(t.Context(), a.rows()[0].TokenHash, before))
 		time.Sleep(time.Minute)
 		later := a.login("ada")
 
@@ -125,8 +125,7 @@ func (lockedStore) Get(context.Context, string) (sessionstore.Row, bool, error) 
 
 func TestLogoutWithBothTokensNeedsNoRow(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		node := rescindtest.NewNode(time.Now)
-		sessionstore.Set(node, lockedStore{Store: sessionstore.NewMemory()})
+		node := nodeWithRows(lockedStore{Store: sessionstore.NewMemory()})
 		a := appOn(t, node, sessions.Config{Cookie: "refresh"})
 
 		for _, route := range []string{"POST /logout", "POST /logout-everywhere"} {

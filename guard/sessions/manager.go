@@ -109,10 +109,12 @@ func New(ctx context.Context, g *guard.Guard, c Config) (*Manager, error) {
 	}
 	m := &Manager{
 		guard:        g,
-		host:         host.Of(g),
-		store:        sessionstore.Of(g.Node()),
+		host:         g.Host(),
 		failedLogins: newFailedLogins(),
 		failures:     telemetry.LogLimiter{Period: time.Minute},
+	}
+	if keeper, ok := g.Node().(sessionstore.Keeper); ok {
+		m.store = keeper.SessionStore()
 	}
 	for _, name := range g.Verifier().Names(rescind.Key{Scope: rescind.ScopeIss, Issuer: m.host.Issuer.Get().Issuer}) {
 		m.issuerNames = append(m.issuerNames, name.Issuer)

@@ -72,6 +72,20 @@ func appOn(t testing.TB, node guard.Node, c sessions.Config, changes ...func(*gu
 	return app{Manager: must(sessions.New(t.Context(), g, c)), t: t, guard: g, node: node}
 }
 
+// nodeWithStore is a node whose table of sessions a test has chosen.
+type nodeWithStore struct {
+	*rescindtest.Node
+	store sessionstore.Store
+}
+
+func nodeWithRows(store sessionstore.Store) nodeWithStore {
+	return nodeWithStore{Node: rescindtest.NewNode(time.Now), store: store}
+}
+
+func (n nodeWithStore) SessionStore() sessionstore.Store { return n.store }
+
+func (a app) store() sessionstore.Store { return a.node.(sessionstore.Keeper).SessionStore() }
+
 func (a app) login(user string) sessions.Tokens {
 	a.t.Helper()
 	tokens, err := a.Login(a.t.Context(), user, sessions.Options{})
@@ -138,7 +152,7 @@ func (a app) wantListed(user string, all ...sessions.Tokens) {
 }
 
 func (a app) rows() []sessionstore.Row {
-	return must(sessionstore.Of(a.node).After(a.t.Context(), "", 1<<30))
+	return must(a.store().After(a.t.Context(), "", 1<<30))
 }
 
 // recordOf returns the list's record for a session, or the zero record.

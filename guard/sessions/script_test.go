@@ -6,21 +6,18 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"rescind/guard"
-	"rescind/guard/internal/host"
 	"rescind/guard/sessions"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/sessionstore"
 	"rescind/internal/tokens/issuernames"
-	"rescind/rescindtest"
 	"rescind/token"
 )
 
 // fileBy makes the replica file its logouts as if the recorded settings had this result.
 func (a app) fileBy(filing issuertext.Filing, err error) {
-	host.Of(a.guard).Filing = func() (issuertext.Filing, error) { return filing, err }
+	a.guard.Host().Filing = func() (issuertext.Filing, error) { return filing, err }
 }
 
 // filingsOfShop are those of a script of the application "shop", before and after that is renamed to "store".
@@ -83,8 +80,7 @@ func (storeWithSettings) IssuerSettings(context.Context, string) (string, error)
 
 func TestEndOthersReportsTheSessionsThatAScriptLeaves(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		node := rescindtest.NewNode(time.Now)
-		sessionstore.Set(node, storeWithSettings{sessionstore.NewMemory()})
+		node := nodeWithRows(storeWithSettings{sessionstore.NewMemory()})
 		shop := appOn(t, node, sessions.Config{}, func(c *guard.Config) { c.Issuer.Issuer = "shop" })
 		kept := shop.login("ada").SessionID
 		shop.login("ada")
@@ -105,8 +101,7 @@ func TestEndOthersReportsTheSessionsThatAScriptLeaves(t *testing.T) {
 // A named guard's filing has an error until that guard has seen a token.
 func TestANamedGuardEndsSessionsBesideASeparateApplication(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		node := rescindtest.NewNode(time.Now)
-		sessionstore.Set(node, storeWithSettings{sessionstore.NewMemory()})
+		node := nodeWithRows(storeWithSettings{sessionstore.NewMemory()})
 		shop := appOn(t, node, sessions.Config{}, named("shop"))
 		staff := appOn(t, node, sessions.Config{}, named("staff"))
 		inShop := shop.login("ada")

@@ -377,9 +377,8 @@ func (s *interruptedStore) Delete(ctx context.Context, ids []string) error {
 // The login finds a session whose access tokens have expired, and that session refreshes before it is displaced.
 func TestRefreshDuringADisplacement(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		node := rescindtest.NewNode(time.Now)
 		store := &interruptedStore{Store: sessionstore.NewMemory()}
-		sessionstore.Set(node, store)
+		node := nodeWithRows(store)
 		a := appOn(t, node, sessions.Config{MaxPerUser: 1})
 		displaced := a.login("ada")
 		time.Sleep(30 * time.Minute)

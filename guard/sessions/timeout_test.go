@@ -49,8 +49,7 @@ func (undeletableStore) Delete(context.Context, []string) error { return rescind
 
 func TestEndedIdleSessionDoesNotReturn(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		node := rescindtest.NewNode(time.Now)
-		sessionstore.Set(node, undeletableStore{Store: sessionstore.NewMemory()})
+		node := nodeWithRows(undeletableStore{Store: sessionstore.NewMemory()})
 		a := appOn(t, node, sessions.Config{IdleLifetime: time.Hour})
 		idle := a.login("ada")
 

@@ -47,7 +47,6 @@ func (w *world) restart(i int) {
 		old.Close()
 	}
 	node := &worldNode{Node: rescindtest.NewNode(time.Now), world: w}
-	sessionstore.Set(node, worldStore{Store: w.table, world: w})
 
 	w.mu.Lock()
 	for _, record := range w.records {
@@ -239,4 +238,8 @@ func (s worldStore) Close(ctx context.Context, ids []string) error {
 		return err
 	}
 	return s.Store.Close(ctx, ids)
+}
+
+func (n *worldNode) SessionStore() sessionstore.Store {
+	return worldStore{Store: n.world.table, world: n.world}
 }

@@ -46,9 +46,9 @@ func TestAYearOfSessions(t *testing.T) {
 		config := cluster.Config{Memory: &cluster.Memory{}, MaxLifetime: month, Logger: quiet}
 		node := must(cluster.Drivers{}.Open(t.Context(), config))
 		defer node.Close()
-		sessionstore.Set(node, sessionstore.NewMemory())
+		withRows := memberWithStore{Node: node, store: sessionstore.NewMemory()}
 		time.Sleep(time.Minute) // The list refuses logins from before its start.
-		a := appOn(t, node, sessions.Config{MaxPerUser: 3}, func(c *guard.Config) { c.Lifetime = month })
+		a := appOn(t, withRows, sessions.Config{MaxPerUser: 3}, func(c *guard.Config) { c.Lifetime = month })
 		defer a.guard.Close()
 		y := year{app: a, random: rand.New(rand.NewPCG(1, 1)), month: month, active: make([]device, users)}
 
@@ -125,3 +125,11 @@ func (y *year) live(i int) {
 		wantNil(y.t, y.ForceRefresh(ctx, user))
 	}
 }
+
+// memberWithStore is a member without a database that keeps sessions all the same.
+type memberWithStore struct {
+	*cluster.Node
+	store sessionstore.Store
+}
+
+func (n memberWithStore) SessionStore() sessionstore.Store { return n.store }

@@ -54,14 +54,6 @@ type refreshCookie struct {
 	clear http.HandlerFunc // This adds the header that deletes the cookie at the application's domain and path.
 }
 
-// Holder is embedded in guard.Guard. It adds no exported name to that type.
-type Holder struct{ held Host }
-
-func (h *Holder) host() *Host { return &h.held }
-
-// Of returns the Host of a *guard.Guard.
-func Of(guard interface{ host() *Host }) *Host { return guard.host() }
-
 // AddCookie makes the guard's logouts read and clear a cookie that holds a refresh token.
 func (h *Host) AddCookie(name string, clear http.HandlerFunc) {
 	h.mu.Lock()

@@ -109,20 +109,8 @@ type Store interface {
 	PoolSize() int
 }
 
-// Holder is embedded in a node. It adds no exported name to that type.
-type Holder struct{ held Store }
-
-func (h *Holder) sessionStore() *Store { return &h.held }
-
-type holding interface{ sessionStore() *Store }
-
-// Set gives a node its store. Call it before the node is shared.
-func Set(node holding, store Store) { *node.sessionStore() = store }
-
-// Of returns the store of a node, or nil if the node has none.
-func Of(node any) Store {
-	if holder, ok := node.(holding); ok {
-		return *holder.sessionStore()
-	}
-	return nil
+// Keeper is a node that may keep the rows of sessions. *cluster.Node and *rescindtest.Node implement it.
+type Keeper interface {
+	// SessionStore returns nil if the node has no database.
+	SessionStore() Store
 }
