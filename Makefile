@@ -26,11 +26,11 @@ lint:
 bench:
 	go run ./bench all --quick
 
-# generate rewrites every generated file. The order matters: the first two commands write sources that later ones
+# generate rewrites every generated file. The order matters: the first command writes source that later ones
 # compile, and the manual's pages link to the headings of the other pages.
 generate:
 	go test ./internal/wiring/config -run '^TestReference' -update-reference
-	go test ./internal/testing/repository -run '^Test(AliasesOfCluster|API)$$' -update-api
+	go test ./internal/testing/repository -run '^TestAPI$$' -update-api
 	go test ./cmd/node -run '^TestReferenceOf' -update-reference
 	go test ./internal/server/httpapi -run '^TestMetricsAreDocumented$$' -update-metrics
 	go test ./internal/server/diagnosis -run '^TestReferencePage$$' -update-reference

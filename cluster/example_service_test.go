@@ -16,7 +16,7 @@ import (
 	"rescind/cluster"
 	"rescind/cluster/drivers"
 	"rescind/follow/follower"
-	"rescind/internal/server/metrics"
+	"rescind/httpapi/metrics"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"

@@ -30,7 +30,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/keys"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/testing/sqltest"
 )
 

@@ -32,7 +32,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/httpapi/ssf"
+	"rescind/cluster/drivers"
+	"rescind/internal/server/ssf"
 	"rescind/internal/testing/sqltest"
 )
 
@@ -146,6 +147,7 @@ func openMember(cfg cluster.Config) *cluster.Node {
 	if cfg.Key == nil {
 		cfg.Key = clusterKey
 	}
+	cfg.Drivers = drivers.All
 	cfg.Logger = quiet
 	cfg.MaxLifetime = lifetime
 	cfg.JoinTimeout = time.Second

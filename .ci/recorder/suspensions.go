@@ -21,7 +21,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/httpapi/ssf"
+	"rescind/internal/server/ssf"
 )
 
 func suspensionFiles(dir string) {

@@ -21,7 +21,7 @@ first_steps() { # EMULATOR
   program=$CI_TEMP/rescind$(go env GOEXE)
   go build -o "$program" ./cmd/node
   .ci/software/emulated-test "$1" "$program"
-  reported go test -exec "$1" -timeout 30m ./filter/... ./token/...
+  reported go test -exec "$1" -timeout 30m ./filter/... ./token/... ./token/tokengrpc
 }
 
 # on_loopback runs a command in a network of its own, where the README's ports are free.

@@ -75,13 +75,14 @@ races() {
 # other_races takes what quick_races leaves out. The packages with clusters run alone, because their nodes wait for each
 # other.
 other_races() {
-  local code=0 covered='engine|network/seal|replica|freshness|lease|sessionstore|storage/sqldb|storage/sqllog'
+  local code=0 covered='network/seal|replica|protocol/(freshness|lease)|storage/(sessionstore|sqldb|sqllog)'
+  local simulators='testing/(gossiptest|model)'
   race_test -parallel 6 ./cluster || code=1
   race_test -parallel 2 ./cmd/internal/followers || code=1
   # These tests open thousands of damaged folders, each in the same way as far as goroutines go.
   local damage='^Test(PowerCutAtEveryStep|FlippedBitIsFoundOrHarmless|TornLog)$'
-  race_test -skip "$damage" ./filter ./cluster ./cmd/node/internal/blacklist ./internal/server/httpapi/... ./token/... \
-    $(go list ./internal/... | grep -vxE "rescind/internal/($covered)") || code=1
+  race_test -skip "$damage" ./filter ./cmd/node/internal/blacklist \
+    $(go list work | grep -E '^rescind/(token|internal)(/|$)' | grep -vxE "rescind/internal/($covered|$simulators)") || code=1
   race_test ./cmd/node/internal/database || code=1
   (cd e2e && race_test -parallel 6 ./sqlstore) || code=1
   return $code

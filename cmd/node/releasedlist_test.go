@@ -50,7 +50,7 @@ func TestWriteReleasedList(t *testing.T) {
 	s.listCommands(nil, "")
 	s.listSettingValues()
 	s.listEntryKeys()
-	s.listDeclared("cmd/node", "httpapi")
+	s.listDeclared("cmd/node", "internal/server")
 
 	names := slices.Collect(maps.Keys(s.entries))
 	for kind := range strings.FieldsSeq(kindsOfNames) {

@@ -161,7 +161,8 @@ func TestReaderInPython(t *testing.T) {
 	var urls, seeds []string
 	for range 2 {
 		n, err := cluster.Open(t.Context(), cluster.Config{
-			Drivers: drivers.All, DataDir: t.TempDir(), Cluster: "shop", Key: key, Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds},
+			Drivers: drivers.All,
+			DataDir: t.TempDir(), Cluster: "shop", Key: key, Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds},
 			Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, ServeStale: true,
 			EmptyUntil: fixtures.EmptyUntil(),
 		})

@@ -42,7 +42,8 @@ func TestReaderNeverAcceptsMoreThanNodes(t *testing.T) {
 	needPython(t)
 	key, quiet := bytes.Repeat([]byte("k"), 32), slog.New(slog.DiscardHandler)
 	node, err := cluster.Open(t.Context(), cluster.Config{
-		Drivers: drivers.All, DataDir: t.TempDir(), Cluster: "logouts", Key: key, Logger: quiet,
+		Drivers: drivers.All,
+		DataDir: t.TempDir(), Cluster: "logouts", Key: key, Logger: quiet,
 		Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},
 		EmptyUntil: fixtures.EmptyUntil(),
 	})

@@ -13,7 +13,8 @@ import (
 func TestReaderRefusesTokensThatAreOlderThanTheList(t *testing.T) {
 	key := []byte(strings.Repeat("k", 32))
 	n, err := cluster.Open(t.Context(), cluster.Config{
-		Drivers: drivers.All, DataDir: t.TempDir(), Cluster: "shop", Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		Drivers: drivers.All,
+		DataDir: t.TempDir(), Cluster: "shop", Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -42,7 +42,8 @@ func TestSampleRefusesWhileItIsCutOff(t *testing.T) {
 	needPython(t)
 	key := []byte(strings.Repeat("k", 32))
 	node, err := cluster.Open(t.Context(), cluster.Config{
-		Drivers: drivers.All, DataDir: t.TempDir(), Cluster: "shop", Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		Drivers: drivers.All,
+		DataDir: t.TempDir(), Cluster: "shop", Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
 		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {

@@ -28,7 +28,8 @@ func TestReaderLeavesAStaleMember(t *testing.T) {
 	var urls, seeds []string
 	for _, name := range members {
 		n, err := cluster.Start(cluster.Config{
-			Drivers: drivers.All, DataDir: t.TempDir(), Cluster: "shop", Key: key, Name: name, Members: members,
+			Drivers: drivers.All,
+			DataDir: t.TempDir(), Cluster: "shop", Key: key, Name: name, Members: members,
 			Gossip:     &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds},
 			Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},
 			EmptyUntil: fixtures.EmptyUntil(),

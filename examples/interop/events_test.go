@@ -93,7 +93,9 @@ const adminToken = "an-admin-token-for-this-test"
 // newTransmitter serves a node that notifies receivers, and returns its URL.
 func newTransmitter(t *testing.T, receivers []ssf.Receiver) string {
 	t.Helper()
-	node, err := cluster.Open(t.Context(), cluster.Config{Drivers: drivers.All, DataDir: t.TempDir(), EmptyUntil: fixtures.EmptyUntil()})
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		Drivers: drivers.All, DataDir: t.TempDir(), EmptyUntil: fixtures.EmptyUntil(),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

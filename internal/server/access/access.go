@@ -23,6 +23,7 @@ import (
 	"rescind/internal/base/problem"
 	"rescind/internal/base/secret"
 	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/protocol/parties"
 	"rescind/token"
 )
 
@@ -32,9 +33,9 @@ type Config struct {
 
 	AdminToken        []byte
 	AdminScope        string
-	Admins            []Admin
+	Admins            []parties.Admin
 	AdminCertificates *Certificates
-	Clients           []Client
+	Clients           []parties.Client
 
 	AdminRate, ClientRate, AnonymousRate float64
 
@@ -116,7 +117,7 @@ func New(cfg Config, old *Rules) (*Rules, error) {
 }
 
 // WithAdmins returns a copy of the rules in which list replaces Config.Admins.
-func (ru *Rules) WithAdmins(list []Admin) (*Rules, error) {
+func (ru *Rules) WithAdmins(list []parties.Admin) (*Rules, error) {
 	named, err := knownAdmins(list)
 	if err != nil {
 		return nil, err
@@ -127,7 +128,7 @@ func (ru *Rules) WithAdmins(list []Admin) (*Rules, error) {
 }
 
 // WithClients returns a copy of the rules in which list replaces Config.Clients.
-func (ru *Rules) WithClients(list []Client) (*Rules, error) {
+func (ru *Rules) WithClients(list []parties.Client) (*Rules, error) {
 	clients, err := newClients(list, ru.clients, ru.stats)
 	if err != nil {
 		return nil, err

@@ -15,18 +15,9 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
+	"rescind/internal/protocol/parties"
 	"rescind/token"
 )
-
-// Admin is a named administrator, who may use the admin endpoints.
-type Admin struct {
-	// Name identifies the administrator in the audit log. It must be unique.
-	Name string `yaml:"name"`
-
-	// SHA256 is the SHA-256 digest of the token in hexadecimal. Tokens are random rather than chosen by people, so
-	// they need no slow hash.
-	SHA256 string `yaml:"sha256"`
-}
 
 // minAdminToken is the minimum length of an admin token. 16 random bytes take 22 characters in base64, and 32 in hex.
 const minAdminToken = 16
@@ -92,7 +83,7 @@ func checkAdminToken(secret []byte) error {
 	return nil
 }
 
-func knownAdmins(list []Admin) ([]knownAdmin, error) {
+func knownAdmins(list []parties.Admin) ([]knownAdmin, error) {
 	known := make([]knownAdmin, len(list))
 	seen := map[string]bool{operator: true}
 	for i, admin := range list {

@@ -16,6 +16,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
+	"rescind/internal/protocol/parties"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/token/jwks"
 )
@@ -44,7 +45,7 @@ func parseKeys(text string) (*jwks.Set, error) {
 
 // asserted returns the client that has signed the assertion in form (RFC 7523 sections 2.2 and 3). The error gives
 // details only if the signature is valid.
-func (ru *Rules) asserted(r *http.Request, form url.Values) (*Client, error) {
+func (ru *Rules) asserted(r *http.Request, form url.Values) (*parties.Client, error) {
 	if _, _, basic := r.BasicAuth(); basic || form.Has("client_secret") {
 		return nil, errTwoWays
 	}

@@ -17,40 +17,9 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
+	"rescind/internal/protocol/parties"
 	"rescind/token/jwks"
 )
-
-// Client is an application that may call the OAuth endpoints under its own name.
-type Client struct {
-	// ID is the client_id or azp claim of the tokens that are issued to the client.
-	ID string `yaml:"id"`
-
-	// SecretHash is the bcrypt hash of the client's secret. A client with neither SecretHash nor PublicKeys is
-	// public: possession of one of its tokens is enough to revoke that token, and the client may not introspect.
-	SecretHash string `yaml:"secret-hash"`
-
-	// PublicKeys holds, as a JWK Set or PEM, the keys that verify the client's assertions. The client sends an
-	// assertion instead of a secret (private_key_jwt, RFC 7523 section 2.2).
-	PublicKeys string `yaml:"public-keys"`
-
-	// Introspect allows the client to introspect any token, as a resource server needs to.
-	Introspect bool `yaml:"introspect"`
-
-	// Issue allows the client to request tokens for any subject, as the backend that authenticates users needs to.
-	Issue bool `yaml:"issue"`
-
-	// Audience lists the aud values that identify the client as a resource server. Introspection reports a token as
-	// inactive if its aud has none of these values (RFC 9701, section 5). Empty means every audience that this node
-	// accepts.
-	Audience []string `yaml:"audience"`
-
-	// Claims lists the claims that introspection returns to the client, in addition to cnf and the standard response
-	// members of RFC 7662. Empty means all claims.
-	Claims []string `yaml:"claims"`
-}
-
-// Public reports whether the client has no way to authenticate.
-func (c Client) Public() bool { return c.SecretHash == "" && c.PublicKeys == "" }
 
 // clients authenticates OAuth clients. A nil value knows no client, and requires no authentication.
 type clients struct {
@@ -74,7 +43,7 @@ func newGuessing(stats *LimitStats) *guessing {
 }
 
 type knownClient struct {
-	Client
+	parties.Client
 	keys *jwks.Set // nil without PublicKeys
 
 	// good is the keyed hash of the last correct secret. bcrypt takes 50 ms by design, and a resource server
@@ -100,7 +69,7 @@ func newTries(stats *LimitStats) *limit {
 
 // newClients returns the clients of list. A client of old keeps its cached secret if its configured secret is
 // unchanged.
-func newClients(list []Client, old *clients, stats *Stats) (*clients, error) {
+func newClients(list []parties.Client, old *clients, stats *Stats) (*clients, error) {
 	if len(list) == 0 {
 		return nil, nil
 	}
@@ -192,7 +161,7 @@ func decoded(s string) string {
 // authenticate returns the client of a request, or nil if the request has no credentials. A public client needs no
 // proof. from is the request's network. Errors are problem.ErrInvalidClient, problem.ErrTooManyTries, rescind.ErrBusy,
 // or of type *problem.Error.
-func (c *clients) authenticate(r *http.Request, from string, form url.Values) (*Client, error) {
+func (c *clients) authenticate(r *http.Request, from string, form url.Values) (*parties.Client, error) {
 	given, err := credentialsOf(r, form)
 	if c == nil || err != nil || given == (credentials{}) {
 		return nil, err
@@ -279,7 +248,7 @@ func (ru *Rules) Clients() bool { return ru.clients != nil }
 // Client authenticates the OAuth client that made r, by the Authorization header or the form. It returns nil if the
 // request names no client. A public client is accepted without proof. The error is problem.ErrInvalidClient,
 // problem.ErrTooManyTries, rescind.ErrBusy or a *problem.Error.
-func (ru *Rules) Client(r *http.Request, form url.Values) (*Client, error) {
+func (ru *Rules) Client(r *http.Request, form url.Values) (*parties.Client, error) {
 	if form.Has("client_assertion") {
 		return ru.asserted(r, form)
 	}
@@ -299,7 +268,7 @@ func (ru *Rules) EarlyClient(r *http.Request) error {
 // MayRevoke returns nil if the caller may revoke a token. The parameter owner is the client that the token was issued
 // to, or "" if the token names none. The parameter client is the authenticated client or nil, and claimed is the
 // client_id that the request states.
-func (ru *Rules) MayRevoke(client *Client, claimed, owner string) error {
+func (ru *Rules) MayRevoke(client *parties.Client, claimed, owner string) error {
 	switch {
 	case client != nil:
 		claimed = client.ID

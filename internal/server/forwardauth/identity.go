@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/base/rules"
 	"rescind/token"
 )
 
@@ -32,32 +33,10 @@ type forwarded struct {
 	path   map[string]string // by issuer
 }
 
-// ValidHeader reports whether a claim may be forwarded in a header of this name. The name must consist of words of
-// letters and digits joined by dashes. It must not describe the HTTP message itself, or be the header of a standard
-// claim. The proxy's configuration must list the header too, or a value that the client sent reaches the backend.
-func ValidHeader(name string) bool {
-	name = http.CanonicalHeaderKey(name)
-	for word := range strings.SplitSeq(name, "-") {
-		if word == "" || plain(word) != strings.ToLower(word) {
-			return false
-		}
-	}
-	return len(name) <= 64 && !slices.Contains(taken, name)
-}
-
-// taken lists the headers that cannot carry a claim.
-var taken = []string{
-	headerIssuer, headerSubject, headerSession, headerTokenID, headerScope,
-	"Authorization", "Cache-Control", "Connection", "Content-Encoding", "Content-Length", "Content-Type", "Cookie",
-	"Date", "Host",
-	"Keep-Alive", "Location", "Proxy-Authenticate", "Proxy-Authorization", "Retry-After", "Set-Cookie", "Te", "Trailer",
-	"Transfer-Encoding", "Upgrade", "Vary", "Www-Authenticate", "X-Content-Type-Options", "X-Forwarded-For",
-}
-
 func newForwarded(claims map[string]map[string]string) (all []forwarded, err error) {
 	for issuer, headers := range claims {
 		for path, name := range headers {
-			if !ValidHeader(name) {
+			if !rules.ValidHeader(name) {
 				return nil, fmt.Errorf(
 					"cannot forward a claim in header %.80q; use a name such as X-Auth-Roles that no other claim uses",
 					name,

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"rescind/internal/base/rules"
 )
 
 func TestEncodingIsInjective(t *testing.T) {
@@ -49,10 +51,10 @@ func TestHeadersForClaims(t *testing.T) {
 	for name, want := range map[string]bool{
 		"X-Auth-Roles": true, "x-tenant": true, "Remote-Groups": true, "X-Auth-Id2": true,
 		"": false, "X-": false, "X--Y": false, "X_Auth_Roles": false, "X-Rölle": false, "X-Auth-Subject": false,
-		"x-auth-subject": false,
-		"Connection":     false, "content-length": false, "X Y": false, "X-Y:": false, strings.Repeat("a", 65): false,
+		"x-auth-subject": false, headerIssuer: false, headerSession: false, headerTokenID: false, headerScope: false,
+		"Connection": false, "content-length": false, "X Y": false, "X-Y:": false, strings.Repeat("a", 65): false,
 	} {
-		if ValidHeader(name) != want {
+		if rules.ValidHeader(name) != want {
 			t.Errorf("%q: %v", name, !want)
 		}
 	}

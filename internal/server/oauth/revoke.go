@@ -11,6 +11,7 @@ import (
 	"rescind/internal/base/problem"
 	"rescind/internal/base/userfile"
 	"rescind/internal/logout"
+	"rescind/internal/protocol/parties"
 	"rescind/internal/server/access"
 	"rescind/internal/tokens/sessiontoken"
 	"rescind/token"
@@ -63,7 +64,7 @@ func (e *Endpoints) Caller(
 	w http.ResponseWriter,
 	r *http.Request,
 	needed string,
-) (named *http.Request, form url.Values, client *access.Client, err error) {
+) (named *http.Request, form url.Values, client *parties.Client, err error) {
 	err = e.Access.EarlyClient(r)
 	if err == nil {
 		form, err = Form(w, r, needed)

@@ -6,7 +6,7 @@ import (
 	"net/url"
 
 	"rescind/internal/base/problem"
-	"rescind/internal/server/access"
+	"rescind/internal/protocol/parties"
 	"rescind/internal/server/oauth"
 	"rescind/internal/server/wire"
 	"rescind/token"
@@ -44,7 +44,7 @@ func (e *Endpoints) PostToken(w http.ResponseWriter, r *http.Request) error {
 }
 
 // holder returns a request's evidence of who holds its refresh token.
-func (e *Endpoints) holder(r *http.Request, form url.Values, client *access.Client) issuer.RefreshOptions {
+func (e *Endpoints) holder(r *http.Request, form url.Values, client *parties.Client) issuer.RefreshOptions {
 	o := issuer.RefreshOptions{
 		MayUse:       func(owner string) error { return e.Access.MayRevoke(client, form.Get("client_id"), owner) },
 		Confidential: client != nil && !client.Public(),
@@ -57,7 +57,7 @@ func (e *Endpoints) holder(r *http.Request, form url.Values, client *access.Clie
 
 // newClaims reads the parameter claims, with which a client that may start sessions updates a user's claims, such as
 // roles. The value is a JSON object, as at POST /v1/sessions.
-func (e *Endpoints) newClaims(o *issuer.RefreshOptions, client *access.Client, form url.Values) error {
+func (e *Endpoints) newClaims(o *issuer.RefreshOptions, client *parties.Client, form url.Values) error {
 	if !form.Has("claims") {
 		return nil
 	}

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"sync"
 
-	"rescind/internal/server/access"
+	"rescind/internal/protocol/parties"
 )
 
 // Receiver configures a system that is notified of revocations, by push or by poll.
-type Receiver = access.Receiver
+type Receiver = parties.Receiver
 
 var receiverNames = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 

@@ -155,7 +155,9 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 
 // searches returns the arguments for each run of go test that may find the bug. The quickest run comes first.
 func (b bug) searches() [][]string {
-	scenarios := []string{"..", "-run", "^Test(Rule.*|TwoChanges|ExpiryClock.*|ReplayOfTheDead|LogoutsOutlive.*)$"}
+	scenarios := []string{
+		"rescind/gossip", "-run", "^Test(Rule.*|TwoChanges|ExpiryClock.*|ReplayOfTheDead|LogoutsOutlive.*)$",
+	}
 	switch {
 	case slices.Contains(namedBugs, b):
 		return [][]string{scenarios, {"-run", "^TestSimNamed$", "-sim.named", "400"}}

@@ -48,10 +48,11 @@ func wantNoPassword(t *testing.T, text string) {
 
 func natsNode(address string, key []byte, log *output) cluster.Config {
 	return cluster.Config{
-		Key:    key,
-		Memory: &cluster.Memory{},
-		NATS:   &cluster.NATS{URL: address},
-		Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+		Drivers: drivers.All,
+		Key:     key,
+		Memory:  &cluster.Memory{},
+		NATS:    &cluster.NATS{URL: address},
+		Logger:  slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 	}
 }
 
@@ -61,7 +62,7 @@ func TestAMalformedNATSLoginIsNotRepeated(t *testing.T) {
 		for _, start := range []string{"nats://app:", "app:", "nats://127.0.0.1:1,tls://app:"} {
 			for _, key := range [][]byte{nil, []byte(leaks.Secret("a cluster key"))} {
 				var log output
-				node, err := drivers.All.Start(natsNode(start+firstHalf+special+secondHalf+"@127.0.0.1:1", key, &log))
+				node, err := cluster.Start(natsNode(start+firstHalf+special+secondHalf+"@127.0.0.1:1", key, &log))
 				if err == nil {
 					node.Close()
 				}
@@ -98,7 +99,7 @@ func TestTheLogOfANATSConnectionHasNoPassword(t *testing.T) {
 	start := func(password string) *cluster.Node {
 		address := url.URL{Scheme: "nats", User: url.UserPassword("app", password), Host: broker.Addr().String()}
 		encoded := strings.ReplaceAll(address.String(), ",", "%2C")
-		node := must(drivers.All.Start(natsNode(encoded, nil, &log)))(t)
+		node := must(cluster.Start(natsNode(encoded, nil, &log)))(t)
 		t.Cleanup(func() { node.Close() })
 		return node
 	}

@@ -14,6 +14,7 @@ import (
 	"rescind/gossip/transport"
 	"rescind/guard"
 	"rescind/guard/sessions"
+	"rescind/internal/protocol/parties"
 	"rescind/internal/server/access"
 	"rescind/internal/server/dashboard"
 	"rescind/internal/server/forwardauth"
@@ -38,7 +39,7 @@ func (b *bed) openValues() []any {
 	keyedURL := b.url("a query in a field")
 	encryption := b.decryptionKeys("a decryption key in a field")
 	trusted := token.TrustedIssuer{HS256Secret: key, DecryptionKeys: encryption}
-	receiver := access.Receiver{Push: keyedURL}
+	receiver := parties.Receiver{Push: keyedURL}
 	set := must(jwks.ShortSecrets(keys))(t)
 
 	request := httptest.NewRequest("POST", "/logout", nil)
@@ -88,7 +89,7 @@ func (b *bed) openValues() []any {
 		&forwardauth.Request{Header: http.Header{"Authorization": tokens}},
 		&ssf.Stream{URL: keyedURL},
 		&ssf.Event{Raw: raw},
-		&ssf.TransmitterConfig{Receivers: []access.Receiver{receiver}},
+		&ssf.TransmitterConfig{Receivers: []parties.Receiver{receiver}},
 	}
 }
 

@@ -210,8 +210,7 @@ func (b *bed) nodes() []any {
 	defer api.Drain()
 	rules := must(access.New(access.Config{AdminToken: adminToken, Verifier: verifier, Logger: silent}, nil))(t)
 	return []any{
-		node, (*cluster.Node)(node), new(node.Status()), verifier, api, rules,
-		filter.New(filter.Options{Key: digests}),
+		node, new(node.Status()), verifier, api, rules, filter.New(filter.Options{Key: digests}),
 	}
 }
 

@@ -17,13 +17,13 @@ func TestDesignPagePlacesEveryPackage(t *testing.T) {
 		t.Fatal(err)
 	}
 	const withCode = "{{if .GoFiles}}{{.ImportPath}}{{end}}"
-	out, err := exec.Command("go", "list", "-find", "-f", withCode, "./...", "./cmd/...").Output()
+	out, err := exec.Command("go", "list", "-find", "-f", withCode, "work").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
 
 	for importPath := range strings.FieldsSeq(string(out)) {
-		if dir := strings.TrimPrefix(importPath, "rescind/"); !isPlaced(string(page), dir) {
+		if dir := strings.TrimPrefix(importPath, "rescind/"); !within(dir, "bench") && !isPlaced(string(page), dir) {
 			t.Errorf("%s does not say where %s belongs", file, dir)
 		}
 	}

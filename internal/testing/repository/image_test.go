@@ -3,9 +3,12 @@ package repository_test
 import (
 	"os"
 	"os/exec"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestImageHasWhatItIsBuiltFrom checks that .dockerignore admits every directory that cmd/node needs. The file is an
@@ -32,6 +35,22 @@ func TestImageHasWhatItIsBuiltFrom(t *testing.T) {
 		folder, _, _ := strings.Cut(inside, "/")
 		if !strings.Contains(context, "\n!"+folder+"\n") {
 			t.Errorf("%s is built from %s, which .dockerignore does not name", "cmd/node", folder)
+		}
+	}
+}
+
+// TestImageHasTheReplacedModules checks that the Dockerfile copies the go.mod of each module that cmd/go.mod replaces,
+// before it downloads the requirements.
+func TestImageHasTheReplacedModules(t *testing.T) {
+	t.Chdir(root)
+	before, _, _ := strings.Cut(fixtures.ReadText(t, "deploy/Dockerfile"), "go -C cmd mod download")
+	replaced := submatches(regexp.MustCompile(`=> \.\./(\S*)`), fixtures.ReadText(t, "cmd/go.mod"))
+	if len(replaced) == 0 {
+		t.Fatal("cmd/go.mod replaces no module")
+	}
+	for _, dir := range replaced {
+		if file := path.Join(dir, "go.mod"); !strings.Contains(before, "COPY "+file+" ") {
+			t.Errorf("deploy/Dockerfile does not copy %s before the download", file)
 		}
 	}
 }

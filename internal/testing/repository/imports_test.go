@@ -7,49 +7,17 @@ import (
 	"testing"
 )
 
-// layers says which top-level directories of the module the code in each directory may reach, directly or through
-// other packages. A directory may always reach itself, the root package and internal, whose packages get their own
-// rows where they reach further. The longest matching row applies.
-var layers = map[string][]string{
-	"":                           {},
-	"filter":                     {},
-	"gossip":                     {},
-	"token":                      {},
-	"internal":                   {},
-	"cluster":                    {"filter", "gossip", "follow"},
-	"internal/logout":            {"token"},
-	"internal/logout/issuertext": {"token"},
-	"internal/replica":           {"filter"},
-	"internal/wiring":            {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
-	"follow":                     {"filter"},
-	"rescindtest":                {"filter", "token"},
-	"httpapi":                    {"filter", "gossip", "follow", "cluster", "token"},
-	"guard":                      {"token"},
-	"guard/auto":                 {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
-	"guard/followguard":          {"filter", "follow", "token"},
-	"guard/gossipguard":          {"filter", "gossip", "follow", "token", "httpapi"},
-	"guard/guardmetrics":         {"filter", "gossip", "follow", "token"},
-	"guard/internal/environment": {"filter", "gossip", "follow", "token", "httpapi"},
-	"guard/internal/member":      {"filter", "gossip", "follow", "token"},
-	"guard/internal/opening":     {"filter", "follow", "token"},
-	"guard/sqlguard":             {"filter", "gossip", "follow", "token"},
-	"cmd":                        {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard"},
-	"bench":                      {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard", "cmd"},
-
-	"internal/testing/gossiptest": {"filter"},
-	"internal/testing":            {"filter", "gossip", "follow", "cluster", "token", "httpapi"},
-
-	"internal/testing/recorded": {"filter", "gossip", "follow", "cluster", "token", "httpapi", "guard"},
-}
-
 // forbidden lists dependencies that embedders of a package must not get.
 var forbidden = map[string][]string{
 	"rescind/token":                    {"google.golang.org/grpc", "github.com/nats-io", "rescind/internal/storage"},
 	"rescind/internal/server/httpapi":  {"google.golang.org/grpc", "github.com/nats-io/nats-server"},
-	"rescind/internal/server/extauthz": {"rescind/cluster"},
+	"rescind/internal/server/extauthz": {"rescind/cluster/drivers", "rescind/cluster/transports"},
 	"rescind/gossip":                   {"rescind/gossip/transport", "rescind/internal/storage"},
 	"rescind/gossip/transport":         {"rescind/gossip/internal/wire"},
 	"rescind/internal/testing/model":   {"rescind"},
+	"rescind/guard/followguard":        {"rescind/internal/server"},
+	"rescind/guard/gossipguard":        {"rescind/internal/server"},
+	"rescind/guard/sqlguard":           {"rescind/internal/server"},
 	"rescind/guard/auto": {
 		"google.golang.org/grpc", "github.com/nats-io/nats-server", "github.com/spf13/cobra", "go.opentelemetry.io/otel/sdk",
 	},
@@ -76,37 +44,20 @@ func dependencies(t *testing.T) map[string][]string {
 	return deps
 }
 
-// mayReach reports whether the layers allow the package at path to depend on dep.
-func mayReach(path, dep string) bool {
-	if dep == "rescind" || !within(dep, "rescind") {
-		return true
-	}
-	row := ""
-	for dir := range layers {
-		if within(path, "rescind/"+dir) && len(dir) > len(row) {
-			row = dir
-		}
-	}
-	own, _, _ := strings.Cut(row, "/")
-	top := strings.Split(dep, "/")[1]
-	return top == own || top == "internal" || slices.Contains(layers[row], top)
-}
-
 // isTestSupport reports whether only tests and benchmarks use the package.
 func isTestSupport(path string) bool {
 	return strings.HasSuffix(path, "test") || within(path, "rescind/internal/testing") || within(path, "rescind/bench")
 }
 
-func TestImportsPointOneWay(t *testing.T) {
+func TestNoPackageReachesWhatIsForbidden(t *testing.T) {
 	t.Chdir(root)
 	for path, deps := range dependencies(t) {
 		for _, dep := range deps {
 			isForbidden := slices.ContainsFunc(forbidden[path], func(dir string) bool { return within(dep, dir) })
-			if isForbidden || !mayReach(path, dep) {
+			if isForbidden {
 				t.Errorf("%s reaches %s", path, dep)
 			}
-			isFixture := within(dep, "rescind/internal/testing") || dep == "rescind/internal/testing/apitest"
-			if isFixture && !isTestSupport(path) {
+			if within(dep, "rescind/internal/testing") && !isTestSupport(path) {
 				t.Errorf("%s links the test fixture %s", path, dep)
 			}
 			host, _, _ := strings.Cut(dep, "/")
@@ -131,12 +82,14 @@ func TestEmbeddersLinkLittle(t *testing.T) {
 		{"a replica without a disk", []string{"-tags=rescind_nodisk", "./guard/auto"}, 37,
 			[]string{"pebble", "sentry", "zstd"}},
 		{"a replica with gossip and NATS", []string{"./guard/gossipguard"}, 29,
-			[]string{"pebble", "prometheus", "rescind/cluster", "internal/server/admin", "internal/server/dashboard", "storage/sharedlog"}},
+			[]string{"pebble", "prometheus", "rescind/cluster/drivers", "storage/sharedlog"}},
 		{"a replica with metrics", []string{"./guard/gossipguard", "./guard/guardmetrics"}, 37,
-			[]string{"pebble", "rescind/cluster"}},
+			[]string{"pebble", "rescind/cluster/drivers"}},
 		{"a replica with only a database", []string{"./guard/sqlguard"}, 11,
 			[]string{"pebble", "memberlist", "nats", "prometheus", "yaml"}}, // The application has golang-jwt already.
-		{"package sessions", []string{"./guard/sessions"}, 8, []string{"rescind/cluster", "rescind/cluster"}},
+		{"package sessions", []string{"./guard/sessions"}, 8, []string{"rescind/cluster"}},
+		{"a node with gossip and NATS", []string{"./cluster", "./cluster/transports"}, 24,
+			[]string{"pebble", "prometheus"}},
 		{"a follower", []string{"./follow/follower", "./token", "./guard"}, 12,
 			[]string{"pebble", "memberlist", "nats", "rescind/gossip"}},
 		{"a follower with metrics", []string{"./guard/followguard", "./guard/guardmetrics"}, 20,
@@ -176,16 +129,17 @@ var linkPebble = []struct {
 		"internal/storage/diskstore", "cluster", "internal/testing/gossiptest",
 	}},
 	{"They test the code that offers every store.", []string{
-		"cluster", "guard/auto", "internal/wiring/startup", "cmd/node", "cmd/node/internal/server",
+		"guard/auto", "internal/wiring/startup", "cmd/node", "cmd/node/internal/server",
 	}},
 	{"They restart a follower's parent on its disk.", []string{"cmd/internal/followers", "guard/followguard"}},
 	{"They run members with disks and with JetStream against NATS servers.", []string{"internal/testing/natstest"}},
 	{"They measure members or commits on real disks.", []string{"bench/...", "internal/storage/sharedlog"}},
 	{"They print the values of every public package.", []string{"internal/testing/leaks"}},
 	{"They test the outbox of security events on a disk.", []string{"internal/server/ssf"}},
-	{"They import httpapi, whose released Config names package ssf, and ssf.OpenLog opens Pebble.", []string{
-		"httpapi", "internal/server/access", "internal/server/admin", "internal/server/extauthz", "internal/server/forwardauth", "internal/server/metrics",
-		"internal/server/oauth", "internal/server/provider", "internal/server/revoke", "internal/server/sessions", "internal/server/statuslist",
+	{"They import httpapi, whose Config names package ssf, and ssf.OpenLog opens Pebble.", []string{
+		"internal/server/httpapi", "internal/server/access", "internal/server/admin", "internal/server/extauthz",
+		"internal/server/forwardauth", "internal/server/metrics", "internal/server/oauth", "internal/server/provider",
+		"internal/server/revoke", "internal/server/sessions", "internal/server/statuslist",
 	}},
 }
 

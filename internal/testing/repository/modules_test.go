@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// TestLibraryRequiresNoTools keeps the requirements of the server and the benchmarks out of the library's go.mod. One
+// TestLibraryRequiresNoTools keeps the requirements of the other modules out of the library's go.mod. One
 // import in a test of the library would be enough to raise that module in every application.
 func TestLibraryRequiresNoTools(t *testing.T) {
 	t.Chdir(root)
@@ -22,9 +22,10 @@ func TestLibraryRequiresNoTools(t *testing.T) {
 	for _, module := range []string{
 		"github.com/jackc/", "github.com/lib/pq", "github.com/go-sql-driver/", "sqlite", "github.com/redis/",
 		"github.com/spf13/", "github.com/chromedp/", "go.opentelemetry.io/", "gonum.org/", "golang.org/x/perf",
+		"google.golang.org/grpc", "github.com/envoyproxy/",
 	} {
 		if strings.Contains(string(goMod), module) {
-			t.Errorf("go.mod requires %s; move the code that imports it to cmd/ or bench/", module)
+			t.Errorf("go.mod requires %s; move the code that imports it to another module", module)
 		}
 	}
 }
@@ -40,6 +41,7 @@ func TestApplicationKeepsItsVersions(t *testing.T) {
 		"github.com/spf13/cobra":         "v1.8.0",
 		"go.opentelemetry.io/otel":       "v1.31.0",
 		"go.opentelemetry.io/otel/sdk":   "v1.31.0",
+		"google.golang.org/grpc":         "v1.67.1",
 	}
 	app := application{t, t.TempDir()}
 	goMod, imports := "module application\n\ngo 1.26.0\n", "package main\n"

@@ -11,7 +11,6 @@ import (
 
 	"rescind/internal/base/rules"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/server/forwardauth"
 	"rescind/internal/tokens/preset"
 	"rescind/internal/wiring/settingtext"
 	"rescind/token"
@@ -258,7 +257,7 @@ func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
 		}
 	}
 	for _, header := range i.ForwardClaims {
-		if !forwardauth.ValidHeader(header) {
+		if !rules.ValidHeader(header) {
 			r.badField(key, "forward-claims", header, n, "use a header name such as X-Auth-Roles: letters, digits and "+
 				"dashes, and not a reserved header")
 		}

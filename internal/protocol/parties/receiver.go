@@ -1,4 +1,4 @@
-package access
+package parties
 
 import "rescind/internal/base/secret"
 
