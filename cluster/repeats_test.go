@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -133,8 +132,13 @@ func TestATokensRepeatedLogoutWaitsAfterOneWithAckLocal(t *testing.T) {
 			held := must(verifier.Verify(raw)).Token
 			logOut := func(query string) int {
 				request := httptest.NewRequest(http.MethodPost, "/logout"+query, nil)
-				status, _, err := service.End(httptest.NewRecorder(), request, []string{raw}, c.everywhere, logout.Request{})
-				return cmp.Or(status, token.Status(err))
+				request.Header.Set("Authorization", "Bearer "+raw)
+				answer := httptest.NewRecorder()
+				_, err := service.Serve(answer, request, logout.Route{Everywhere: c.everywhere}, logout.Sender{})
+				if err != nil {
+					return token.Status(err)
+				}
+				return answer.Code
 			}
 
 			if c.revokesKey {

@@ -30,11 +30,11 @@ func TestASuspensionWaitsOnceForAllItsRecords(t *testing.T) {
 			other := r.add(withoutGossip)
 			n := r.nodes[0]
 			service := &logout.Service{Node: n, Abilities: nodeapi.Resolve(n), Log: quiet, AckTimeout: time.Minute}
-			req := logout.Request{Revocation: rescind.Revocation{Key: user}, Action: logout.Suspend, Before: c.before}
-			logout.FileUnder(&req, issuernames.Names{AlsoUnder: c.alsoUnder})
+			req := logout.Target{Revocation: rescind.Revocation{Key: user}, Action: logout.Suspend, Before: c.before}
+			req.FileUnder(issuernames.Names{AlsoUnder: c.alsoUnder})
 
 			began := time.Now()
-			must(service.Revoke(t.Context(), req))
+			must(service.Revoke(t.Context(), req, logout.Sender{}, logout.Wait{}))
 			if leases := time.Since(began) / sqllog.FreshFor; leases != 1 {
 				t.Errorf("the call has waited for %d leases, want 1", leases)
 			}

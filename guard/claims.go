@@ -46,7 +46,7 @@ func (g *Guard) CheckClaims(ctx context.Context, c Claims) error {
 // LogoutClaims is LogoutToken for a token that the application has verified. It ends the session, or else the token.
 func (g *Guard) LogoutClaims(ctx context.Context, c Claims) error {
 	plan := g.vouch(c).PlanLogout()
-	out, err := g.logouts.CarryOut(ctx, plan, logout.Request{Protocol: logout.Session, Endpoint: endpoint})
+	out, err := g.logouts.CarryOut(ctx, plan, byMethod, logout.Wait{})
 	return advise(g.result(ctx, out, err))
 }
 

@@ -14,19 +14,17 @@ import (
 )
 
 // revokeByName carries out a request that names a user or a session.
-func (g *Guard) revokeByName(ctx context.Context, req logout.Request) error {
+func (g *Guard) revokeByName(ctx context.Context, req logout.Target) error {
 	filing, mayMiss := g.filingByName()
 	if errors.Is(mayMiss, issuertext.ErrWouldCross) {
 		return mayMiss
 	}
 	if g.recorded != nil {
-		logout.FileUnder(&req, filing.Names)
+		req.FileUnder(filing.Names)
 	}
 
 	req.Incomplete = mayMiss
-	req.Protocol = logout.Session
-	req.Endpoint = endpoint
-	out, err := g.logouts.Revoke(ctx, req)
+	out, err := g.logouts.Revoke(ctx, req, byMethod, logout.Wait{})
 	return g.result(ctx, out, err)
 }
 

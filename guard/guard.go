@@ -156,7 +156,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 		OfIssuer:  warningsInFields(verifier.Warnings),
 		OfSubject: warningsInFields(verifier.SubjectWarnings),
 	}
-	logout.AnswerEndUsers(logouts, mismatches.noteWarnings)
+	logouts.ReportWarnings = mismatches.noteWarnings
 
 	rotations := *logouts
 	rotations.Quota = &logout.Quota{Lifetime: cfg.Lifetime}

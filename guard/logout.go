@@ -17,8 +17,8 @@ import (
 	"rescind/token"
 )
 
-// endpoint marks the guard's method calls in the audit log.
-const endpoint = "guard"
+// byMethod is the sender of a logout for which the program has called a method of the guard.
+var byMethod = logout.Sender{Protocol: logout.Session, Endpoint: "guard"}
 
 // Logout is the handler that ends the session of the request's token, or only that token if it has no sid claim. A
 // refresh_token in the body, in JSON or as a form, ends too, and needs no access token beside it. Logout answers as
@@ -56,21 +56,21 @@ func (g *Guard) serve(w http.ResponseWriter, r *http.Request, everywhere bool) {
 		return
 	}
 
-	asked := logout.Request{Remote: r.RemoteAddr, Endpoint: r.Pattern}
+	from := logout.Sender{Remote: r.RemoteAddr, Endpoint: r.Pattern}
 	if peer, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
-		asked.Remote = peer.Addr().Unmap().String()
+		from.Remote = peer.Addr().Unmap().String()
 	}
 	route := logout.Route{
 		Places:         g.host.LogoutPlaces(),
 		TrustedOrigins: g.origins,
 		Everywhere:     everywhere,
+		ClearCookies:   g.host.ClearCookies,
 
 		// The guard ignores every query parameter. With ack or timeout, a client could weaken its logout.
 		Ignores: func(string) bool { return true },
 	}
-	logout.AlsoClear(&route, g.host.ClearCookies)
 
-	tokens, err := g.logouts.Serve(w, r, route, asked)
+	tokens, err := g.logouts.Serve(w, r, route, from)
 	if len(tokens) > 0 {
 		err = g.explainLogout(tokens[0], err)
 	}
@@ -105,7 +105,7 @@ func (g *Guard) explainLogout(raw string, err error) error {
 // the call is safe.
 func (g *Guard) LogoutToken(ctx context.Context, raw string) error {
 	plan := g.verifier.PlanLogout(token.OwnLogout{Tokens: []string{raw}})
-	out, err := g.logouts.CarryOut(ctx, plan, logout.Request{Protocol: logout.Session, Endpoint: endpoint})
+	out, err := g.logouts.CarryOut(ctx, plan, byMethod, logout.Wait{})
 	return g.explainLogout(raw, g.result(ctx, out, err))
 }
 
@@ -163,7 +163,7 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: g.issuer.Get().Issuer, ID: user}
 	before, complete := g.verifier.UserCompanions(key)
-	req := logout.Request{Revocation: rescind.Revocation{Key: key}, Before: before, Action: action}
+	req := logout.Target{Revocation: rescind.Revocation{Key: key}, Before: before, Action: action}
 	if err := g.revokeByName(rescind.AsAdministrator(ctx), req); err != nil {
 		return err
 	}

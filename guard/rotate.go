@@ -103,15 +103,13 @@ func (g *Guard) endReplayed(ctx context.Context, replayed *token.Verified) error
 	}
 
 	filing, mayMiss := g.filingByToken(issOf(replayed), issuertext.VerifiedToken)
-	req := logout.Request{
+	req := logout.Target{
 		Revocation: replayed.Session(),
 		Incomplete: mayMiss,
-		Protocol:   logout.Session,
-		Endpoint:   endpoint,
 		Reason:     "refresh token reused",
 	}
-	logout.FileUnder(&req, filing.Names)
-	out, err := g.logouts.Revoke(ctx, req)
+	req.FileUnder(filing.Names)
+	out, err := g.logouts.Revoke(ctx, req, byMethod, logout.Wait{})
 	return g.result(ctx, out, err)
 }
 

@@ -41,7 +41,7 @@ func (g *Guard) LogoutSession(ctx context.Context, sid string) error {
 		}
 	}
 
-	if err := g.revokeByName(ctx, logout.Request{Revocation: session}); err != nil {
+	if err := g.revokeByName(ctx, logout.Target{Revocation: session}); err != nil {
 		return err
 	}
 	if err := g.checkPrinted("sid", sid); err != nil {

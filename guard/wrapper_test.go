@@ -108,7 +108,7 @@ func TestDefaultLifetimeFailsOnlyTheLogoutOfALongToken(t *testing.T) {
 		for lasts, fits := range map[time.Duration]bool{time.Minute: true, lifetime: false} {
 			raw := mint(claims{"iss": "app", "aud": "api", "sid": lasts.String(), "exp": time.Now().Add(lasts).Unix()})
 			plan := verifier.PlanLogout(token.OwnLogout{Tokens: []string{raw}})
-			if _, err := service.CarryOut(t.Context(), plan, logout.Request{}); (err == nil) != fits {
+			if _, err := service.CarryOut(t.Context(), plan, logout.Sender{}, logout.Wait{}); (err == nil) != fits {
 				t.Errorf("%T, a token that lasts %v: %v", node, lasts, err)
 			}
 		}

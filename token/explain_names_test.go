@@ -27,7 +27,7 @@ func (s service) wantFindings(t *testing.T, raw string, want ...string) {
 func TestAnAliasAddsFindingsOnlyForTheClaimsThatATokenHas(t *testing.T) {
 	node := rescindtest.NewNode(time.Now)
 	old := startService(t, node, token.TrustedIssuer{Issuer: "old"})
-	old.do(t, logout.Request{Revocation: subjectOf("old", "bob")})
+	old.do(t, logout.Target{Revocation: subjectOf("old", "bob")})
 	renamed := startService(t, node, token.TrustedIssuer{Issuer: "new", IssuerAliases: []string{"old"}})
 
 	renamed.wantFindings(t, signClaims(jwt.MapClaims{"iss": "new", "jti": "id", "sub": "ada"}),

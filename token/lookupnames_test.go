@@ -52,9 +52,9 @@ func startService(t *testing.T, node *rescindtest.Node, entries ...token.Trusted
 	return service{v, logout.New(node, v, log)}
 }
 
-func (s service) do(t *testing.T, req logout.Request) {
+func (s service) do(t *testing.T, req logout.Target) {
 	t.Helper()
-	if _, err := s.logout.Revoke(t.Context(), req); err != nil {
+	if _, err := s.logout.Revoke(t.Context(), req, logout.Sender{}, logout.Wait{}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -247,7 +247,7 @@ func tryChange(t *testing.T, seed uint64) {
 		fail("a new token is refused", c.actor, err)
 	}
 	rev := rescind.Revocation{Key: rescind.Key{Scope: c.scope, Issuer: entry.Issuer, ID: verified.Token.Value(c.scope)}}
-	s.do(t, logout.Request{Revocation: rev, Before: verified.Companions(rev), Action: c.action})
+	s.do(t, logout.Target{Revocation: rev, Before: verified.Companions(rev), Action: c.action})
 	for _, tok := range tokens {
 		err := s.refusal(tok.raw)
 		if c.means(tok) && !errors.Is(err, token.ErrRevoked) || err != nil && !c.mayEnd(tok, entry.SubjectPrefixClaim != "") {
@@ -285,7 +285,7 @@ func tryChange(t *testing.T, seed uint64) {
 
 	if c.action == logout.Suspend && len(change.settings) == 0 {
 		rev.Issuer = change.entries[0].Issuer
-		s.do(t, logout.Request{Revocation: rev, Action: logout.Reinstate})
+		s.do(t, logout.Target{Revocation: rev, Action: logout.Reinstate})
 		if err := s.refusal(c.actor.raw); !errors.Is(err, token.ErrRevoked) || errors.Is(err, rescind.ErrSuspended) {
 			fail("after the reinstatement, the token is not merely revoked", c.actor, err)
 		}
@@ -310,7 +310,7 @@ func TestOldNameOfAnEntryCountsEverywhere(t *testing.T) {
 	}
 	stream, stop := token.UntilRevoked(t.Context(), node, verified)
 	defer stop()
-	old.do(t, logout.Request{Revocation: subjectOf("old", "ada")})
+	old.do(t, logout.Target{Revocation: subjectOf("old", "ada")})
 	if err := context.Cause(stream); !errors.Is(err, token.ErrRevoked) {
 		t.Errorf("a stream that was opened before the first revocation under the old name: %v", err)
 	}
@@ -326,7 +326,7 @@ func TestOldNameOfAnEntryCountsEverywhere(t *testing.T) {
 	}
 
 	key := rescind.Key{Scope: rescind.ScopeKID, Issuer: "old", ID: "key"}
-	old.do(t, logout.Request{Revocation: rescind.Revocation{Key: key}})
+	old.do(t, logout.Target{Revocation: rescind.Revocation{Key: key}})
 	if _, err := renamed.VerifyToRevoke(bob, token.Inspection{}); !errors.Is(err, token.ErrRevoked) {
 		t.Errorf("a token of a revoked key may still revoke: %v", err)
 	}
@@ -339,7 +339,7 @@ func TestSharedSubEndsNoOtherUser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.do(t, logout.Request{Revocation: verified.Subject(), Before: verified.Companions(verified.Subject())})
+	s.do(t, logout.Target{Revocation: verified.Subject(), Before: verified.Companions(verified.Subject())})
 	if err := s.refusal(signClaims(jwt.MapClaims{"sub": "access", "uid": "bob"})); err != nil {
 		t.Error(err)
 	}
@@ -351,7 +351,7 @@ func TestLogoutEndsLaravelTokenThatHasLostItsPrefix(t *testing.T) {
 		return signClaims(jwt.MapClaims{"iss": "https://app.test/api/refresh", "sub": 7, "prv": prv})
 	}
 	user, refreshed, admin := of("user"), of(""), of("admin")
-	s.do(t, logout.Request{Revocation: subjectOf("https://app.test", "user:7")})
+	s.do(t, logout.Target{Revocation: subjectOf("https://app.test", "user:7")})
 	for raw, want := range map[string]error{user: token.ErrRevoked, refreshed: token.ErrRevoked, admin: nil} {
 		if err := s.refusal(raw); !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)
@@ -435,7 +435,7 @@ func TestNoChangeOfDatesRevivesATokenInSilence(t *testing.T) {
 				if c.setting != "auth-time" { // That token is minted after the logout.
 					_ = s.refusal(raw)
 				}
-				s.do(t, logout.Request{Revocation: subjectOf("a", "ada")})
+				s.do(t, logout.Target{Revocation: subjectOf("a", "ada")})
 				<-time.After(40 * time.Minute)
 				if err := s.refusal(raw); !errors.Is(err, token.ErrRevoked) || s.NamingProblems() != nil {
 					t.Fatalf("before the change: %v, %v", err, s.NamingProblems())
@@ -473,7 +473,7 @@ func TestNamingProblemsOverTime(t *testing.T) {
 			}
 		}
 		s := startService(t, node, byUID)
-		s.do(t, logout.Request{Revocation: subjectOf("a", "7"), Action: logout.Suspend})
+		s.do(t, logout.Target{Revocation: subjectOf("a", "7"), Action: logout.Suspend})
 		<-time.After(2 * token.DefaultMaxLifetime)
 		s.watchFor(t, 2*time.Minute)
 
@@ -487,7 +487,7 @@ func TestNamingProblemsOverTime(t *testing.T) {
 
 		other := startService(t, node, token.TrustedIssuer{Issuer: "b"})
 		want("the entry has another name", other, "")
-		s.do(t, logout.Request{Revocation: subjectOf("a", "7"), Action: logout.Reinstate})
+		s.do(t, logout.Target{Revocation: subjectOf("a", "7"), Action: logout.Reinstate})
 		<-time.After(2 * token.DefaultMaxLifetime)
 		want("only an old reinstatement is left", other)
 	})

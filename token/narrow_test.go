@@ -26,7 +26,7 @@ func (s service) logOut(t *testing.T, raw string) {
 		t.Fatal(plan.Err)
 	}
 	for _, step := range plan.Steps {
-		s.do(t, logout.Request{Revocation: step.Revocation, Before: step.Before})
+		s.do(t, logout.Target{Revocation: step.Revocation, Before: step.Before})
 	}
 }
 
@@ -121,7 +121,7 @@ func TestRevocationByIDKeepsItsMeaning(t *testing.T) {
 				}
 			}
 			if s.logOut(t, mint("ada")); !c.first {
-				s.do(t, logout.Request{Revocation: byID})
+				s.do(t, logout.Target{Revocation: byID})
 			}
 			<-time.After(time.Second)
 			s.wantEnded(t, fmt.Sprintf("%+v, earlier", c), true, bob)
@@ -144,7 +144,7 @@ func TestStreamsWithOneIDEndSeparately(t *testing.T) {
 		}
 		for step, end := range []func(){
 			func() { s.logOut(t, mint("ada")) }, func() { s.logOut(t, mint("bob")) },
-			func() { s.do(t, logout.Request{Revocation: constantID}) },
+			func() { s.do(t, logout.Target{Revocation: constantID}) },
 		} {
 			end()
 			synctest.Wait()
@@ -175,7 +175,7 @@ func TestTokensWithOneIDAreConsumedSeparately(t *testing.T) {
 			t.Errorf("a cached check makes %v allocations", allocs)
 		}
 		consume("bob", nil)
-		s.do(t, logout.Request{Revocation: constantID})
+		s.do(t, logout.Target{Revocation: constantID})
 		consume("joe", token.ErrRevoked)
 	})
 }

@@ -88,7 +88,7 @@ func (h *history) store(action logout.Action, scope rescind.Scope, issuer, id st
 	h.Helper()
 	time.Sleep(time.Second)
 	key := rescind.Key{Scope: scope, Issuer: issuer, ID: id}
-	h.do(h.T, logout.Request{Revocation: rescind.Revocation{Key: key}, Action: action})
+	h.do(h.T, logout.Target{Revocation: rescind.Revocation{Key: key}, Action: action})
 }
 
 func TestARenameNeedsAnAliasWhileRecordsLive(t *testing.T) {

@@ -73,7 +73,7 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	}
 	forced.ExpiresAt = m.recordExpiry(until)
 
-	request := logout.Request{Revocation: forced, Incomplete: mayMiss, Reason: "refresh forced", Endpoint: endpoint}
+	request := logout.Target{Revocation: forced, Incomplete: mayMiss, Reason: "refresh forced"}
 	for _, issuer := range filing.AlsoUnder {
 		forced.Key = m.guard.Verifier().ForcedRefresh(issuer, user).Key
 		request.Before = append(request.Before, forced)
@@ -84,7 +84,8 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	logouts.Complete = nil
 	logouts.Warnings = nil
 	logouts.AwaitNextLogin = false // Manager.mint waits, and only if the user needs a token that soon.
-	if _, err := logouts.Revoke(rescind.AsAdministrator(ctx), request); err != nil {
+	from := logout.Sender{Endpoint: endpoint}
+	if _, err := logouts.Revoke(rescind.AsAdministrator(ctx), request, from, logout.Wait{}); err != nil {
 		return err
 	}
 	return cmp.Or(unread, m.checkWithoutRows(user, rows))

@@ -171,11 +171,11 @@ func (m *Manager) endBecause(ctx context.Context, row sessionstore.Row, reason s
 func (m *Manager) revokeAndDelete(
 	ctx context.Context, revocations []rescind.Revocation, rows []sessionstore.Row, reason string,
 ) error {
-	var requests []logout.Request
+	var requests []logout.Target
 	for _, revocation := range revocations {
-		requests = append(requests, logout.Request{Revocation: revocation, Reason: reason, Endpoint: endpoint})
+		requests = append(requests, logout.Target{Revocation: revocation, Reason: reason})
 	}
-	if _, err := m.host.Logouts.RevokeAll(ctx, requests); err != nil {
+	if _, err := m.host.Logouts.RevokeAll(ctx, requests, logout.Sender{Endpoint: endpoint}, logout.Wait{}); err != nil {
 		return err
 	}
 

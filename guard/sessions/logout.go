@@ -7,7 +7,6 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/internal/logout"
 	"rescind/internal/storage/sessionstore"
 	"rescind/internal/tokens/sessiontoken"
 )
@@ -73,7 +72,7 @@ func (f finder) RevocationWithoutRow(id string) (rescind.Revocation, error) {
 	}
 
 	revocation.ExpiresAt = time.Now().Add(f.config.AccessLifetime)
-	return revocation, logout.ChargeAnonymous(f.host.Logouts, &f.rowlessLogouts, revocation)
+	return revocation, f.host.Logouts.ChargeAnonymous(&f.rowlessLogouts, revocation)
 }
 
 // isLoggedOutForGood reports whether a session has a longer record than RevocationWithoutRow gives it.

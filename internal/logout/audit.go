@@ -10,28 +10,30 @@ import (
 	"rescind/internal/protocol/nodeapi"
 )
 
-// audit logs who asked for req.Revocation, and the result. The records of req.Before belong to that revocation, and
+// audit logs who asked for what.Revocation, and the result. The records of what.Before belong to that revocation, and
 // their failure is its failure, so they get no lines of their own. began is when the work began.
-func (s *Service) audit(ctx context.Context, req Request, began time.Time, receipt rescind.Receipt, err error) {
+func (s *Service) audit(
+	ctx context.Context, what Target, from Sender, began time.Time, receipt rescind.Receipt, err error,
+) {
 	if !s.Log.Enabled(ctx, slog.LevelWarn) {
 		return // as for most logouts of a Batch
 	}
 	attrs := []slog.Attr{
-		slog.String("endpoint", req.Endpoint),
-		slog.String("caller", req.Caller),
-		slog.String("remote", req.Remote),
-		slog.String("scope", req.Scope.String()),
-		slog.String("reason", req.Reason),
+		slog.String("endpoint", from.Endpoint),
+		slog.String("caller", from.Caller),
+		slog.String("remote", from.Remote),
+		slog.String("scope", what.Scope.String()),
+		slog.String("reason", what.Reason),
 		slog.Float64("took_ms", millis(time.Since(began))), // window_ms leaves out a node that never answers.
 	}
-	stored, refused := req.Action.auditMessages()
+	stored, refused := what.Action.auditMessages()
 	if !nodeapi.Stored(err) {
 		attrs = append(attrs, slog.String("problem", problem.Of(err).Name))
 		s.Log.LogAttrs(ctx, slog.LevelWarn, refused, attrs...)
 		return
 	}
-	if d := s.Abilities.Digester; d != nil && req.Key == req.Announced {
-		receipt.Digest = d.Digest(req.Announced)
+	if d := s.Abilities.Digester; d != nil && what.Key == what.Announced {
+		receipt.Digest = d.Digest(what.Announced)
 	}
 	attrs = append(attrs,
 		slog.String("digest", receipt.Digest.String()),
@@ -51,5 +53,5 @@ func (s *Service) audit(ctx context.Context, req Request, began time.Time, recei
 	if len(receipt.Warnings) > 0 {
 		attrs = append(attrs, slog.Any("warnings", receipt.Warnings))
 	}
-	s.Log.LogAttrs(ctx, slog.LevelInfo, stored, append(attrs, req.Action.auditAttrs(receipt)...)...)
+	s.Log.LogAttrs(ctx, slog.LevelInfo, stored, append(attrs, what.Action.auditAttrs(receipt)...)...)
 }

@@ -18,7 +18,8 @@ func TestAuditLineSaysHowLongALogoutTook(t *testing.T) {
 		for _, result := range []error{nil, rescind.ErrUnconfirmed, rescind.ErrUnavailable} {
 			var log strings.Builder
 			s := &Service{AckTimeout: time.Second, Log: slog.New(slog.NewTextHandler(&log, nil))}
-			s.Run(t.Context(), Request{Revocation: session("a")}, func(context.Context) (rescind.Receipt, error) {
+			what := Target{Revocation: session("a")}
+			s.Run(t.Context(), what, Sender{}, Wait{}, func(context.Context) (rescind.Receipt, error) {
 				time.Sleep(410 * time.Millisecond)
 				return receipt, result
 			})

@@ -51,27 +51,27 @@ func (s *Service) NewBatch() *Batch {
 	return &Batch{
 		audited:      s,
 		silent:       &silent,
-		defaultNames: sync.OnceValue(func() issuernames.Names { return NamesOf(s, recordfmt.GuardIssuer) }),
+		defaultNames: sync.OnceValue(func() issuernames.Names { return s.NamesOf(recordfmt.GuardIssuer) }),
 		stored:       make(map[rescind.Scope]int),
 	}
 }
 
 // Revoke is [Service.Revoke] for one logout of the batch.
-func (b *Batch) Revoke(ctx context.Context, req Request) (Outcome, error) {
-	if req.Action == Revoke && b.audited.needsNames(req) {
-		FileUnder(&req, b.defaultNames())
+func (b *Batch) Revoke(ctx context.Context, what Target, from Sender, wait Wait) (Outcome, error) {
+	if what.Action == Revoke && b.audited.needsNames(what, from) {
+		what.FileUnder(b.defaultNames())
 	}
-	out, err := b.serviceFor(req.Scope).Revoke(ctx, req)
+	out, err := b.serviceFor(what.Scope).Revoke(ctx, what, from, wait)
 	if err == nil {
-		b.count(req, out)
+		b.count(what, out)
 	}
 	return out, err
 }
 
-// Import is b.Revoke for a line that does not wait for the other nodes. Call [AwaitEnforced] after the last line.
-func Import(ctx context.Context, b *Batch, req Request) (Outcome, error) {
-	req.purpose = rules.ForImport
-	return b.Revoke(ctx, req)
+// Import is Revoke for a line that does not wait for the other nodes. Call [Batch.AwaitEnforced] after the last line.
+func (b *Batch) Import(ctx context.Context, what Target, from Sender, wait Wait) (Outcome, error) {
+	wait.purpose = rules.ForImport
+	return b.Revoke(ctx, what, from, wait)
 }
 
 func (b *Batch) serviceFor(scope rescind.Scope) *Service {
@@ -87,13 +87,13 @@ func (b *Batch) serviceFor(scope rescind.Scope) *Service {
 	return b.audited
 }
 
-func (b *Batch) count(req Request, out Outcome) {
+func (b *Batch) count(what Target, out Outcome) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.stored[req.Scope]++
-	b.repeat = rescind.Revocation{Key: req.Key, IssuedBefore: out.IssuedBefore, Narrowed: req.Narrowed}
-	if req.Scope == rescind.ScopeSub && time.Until(out.IssuedBefore) < maxLoginWait {
-		if at := b.audited.nextLoginOf(req.Issuer, out.IssuedBefore); at.After(b.nextLogin) {
+	b.stored[what.Scope]++
+	b.repeat = rescind.Revocation{Key: what.Key, IssuedBefore: out.IssuedBefore, Narrowed: what.Narrowed}
+	if what.Scope == rescind.ScopeSub && time.Until(out.IssuedBefore) < maxLoginWait {
+		if at := b.audited.nextLoginOf(what.Issuer, out.IssuedBefore); at.After(b.nextLogin) {
 			b.nextLogin = at
 		}
 	}
@@ -103,21 +103,21 @@ func (b *Batch) count(req Request, out Outcome) {
 	if len(out.Warnings) > 0 {
 		b.warned++
 	}
-	if req.Reason != "" && len(b.reasons) < maxBatchReasons && !slices.Contains(b.reasons, req.Reason) {
-		b.reasons = append(b.reasons, req.Reason)
+	if what.Reason != "" && len(b.reasons) < maxBatchReasons && !slices.Contains(b.reasons, what.Reason) {
+		b.reasons = append(b.reasons, what.Reason)
 	}
 }
 
 // AwaitEnforced waits for the other nodes as a single logout does, so that the next request gets 401 for every line of
-// b. Call it after the last line. asked has the lines' ack level and timeout.
+// b. Call it after the last line. wait is that of the lines.
 //
 // The lines are stored as an import, and so have not waited. AwaitEnforced repeats one of them as an ordinary logout
 // that adds nothing to the record. A node that acknowledges the repeat has all earlier records too.
-func AwaitEnforced(ctx context.Context, b *Batch, asked Request) error {
+func (b *Batch) AwaitEnforced(ctx context.Context, wait Wait) error {
 	b.mu.Lock()
 	repeat := b.repeat
 	b.mu.Unlock()
-	if repeat.Key == (rescind.Key{}) || asked.Ack == rescind.AckLocal {
+	if repeat.Key == (rescind.Key{}) || wait.Ack == rescind.AckLocal {
 		return nil
 	}
 
@@ -131,19 +131,19 @@ func AwaitEnforced(ctx context.Context, b *Batch, asked Request) error {
 		repeat.IssuedBefore = now
 	}
 
-	ctx, cancel := s.detach(ctx, asked)
+	ctx, cancel := s.detach(ctx, wait)
 	defer cancel()
-	_, err := s.Node.Revoke(ctx, repeat, asked.Ack)
+	_, err := s.Node.Revoke(ctx, repeat, wait.Ack)
 	if nodeapi.Stored(err) { // Each line has reported whether it is confirmed.
 		return nil
 	}
 	return err
 }
 
-// Summarize writes the audit line of the whole batch. asked says who sent it, and lines how many
+// Summarize writes the audit line of the whole batch. from says who sent it, and lines how many
 // logouts it asked for, including those that were refused before they reached the batch. Summarize then waits
 // until a new token of each logged-out subject would pass.
-func (b *Batch) Summarize(ctx context.Context, asked Request, lines int) {
+func (b *Batch) Summarize(ctx context.Context, from Sender, lines int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	accepted := 0
@@ -153,9 +153,9 @@ func (b *Batch) Summarize(ctx context.Context, asked Request, lines int) {
 		scopes[scope.String()] = n
 	}
 	b.audited.Log.LogAttrs(ctx, slog.LevelInfo, "bulk revocation",
-		slog.String("endpoint", asked.Endpoint),
-		slog.String("caller", asked.Caller),
-		slog.String("remote", asked.Remote),
+		slog.String("endpoint", from.Endpoint),
+		slog.String("caller", from.Caller),
+		slog.String("remote", from.Remote),
 		slog.Int("lines", lines),
 		slog.Int("accepted", accepted),
 		slog.Int("unconfirmed", b.unconfirmed),
@@ -163,5 +163,5 @@ func (b *Batch) Summarize(ctx context.Context, asked Request, lines int) {
 		slog.Any("scopes", scopes),
 		slog.Any("reasons", b.reasons),
 	)
-	awaitNextLogin(ctx, asked, b.nextLogin, maxLoginWait)
+	awaitNextLogin(ctx, from, b.nextLogin, maxLoginWait)
 }

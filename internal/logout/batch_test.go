@@ -24,7 +24,7 @@ func TestOnlyAnImportSkipsTheWaitOfALogout(t *testing.T) {
 	node := new(purposeRecorder)
 	s := &Service{Node: node, Log: slog.New(slog.DiscardHandler), AckTimeout: time.Minute}
 	batch := s.NewBatch()
-	req := Request{
+	req := Target{
 		Revocation: rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: "iss", ID: "session"}},
 		Before:     []rescind.Revocation{{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: "iss", ID: "token"}}},
 	}
@@ -36,11 +36,11 @@ func TestOnlyAnImportSkipsTheWaitOfALogout(t *testing.T) {
 		node.purposes = nil
 	}
 
-	_, err := Import(t.Context(), batch, req)
+	_, err := batch.Import(t.Context(), req, Sender{}, Wait{})
 	wantPurposes("an import", err, rules.ForImport, rules.ForImport)
-	wantPurposes("the wait after the import", AwaitEnforced(t.Context(), batch, Request{}), rules.ForLogout)
+	wantPurposes("the wait after the import", batch.AwaitEnforced(t.Context(), Wait{}), rules.ForLogout)
 
 	req.Purpose = rules.ForRefresh
-	_, err = s.Revoke(t.Context(), req)
+	_, err = s.Revoke(t.Context(), req, Sender{}, Wait{})
 	wantPurposes("a logout that names a purpose", err, rules.ForLogout, rules.ForLogout)
 }

@@ -18,14 +18,14 @@ import (
 // call of a guard.
 const copiesEndWithin = DefaultAckTimeout
 
-// FileUnder makes the service carry req out under further issuer names, which its verifier need not know. Those records
-// are stored first, so the confirmation of req covers them. Without this call, an administrator's request gets its
+// FileUnder makes the service carry t out under further issuer names, which its verifier need not know. Those records
+// are stored first, so the confirmation of t covers them. Without this call, an administrator's request gets its
 // names from NamesOf.
-func FileUnder(req *Request, names issuernames.Names) { req.names = &names }
+func (t *Target) FileUnder(names issuernames.Names) { t.names = &names }
 
 // FileByToken is FileUnder for an administrator's revocation of a token. That token chooses the application.
-func FileByToken(s *Service, req *Request, t *token.Verified) {
-	if s.verifier == nil || s.verifier.Recorded().Readers == nil || req.Issuer != recordfmt.GuardIssuer {
+func (s *Service) FileByToken(what *Target, t *token.Verified) {
+	if s.verifier == nil || s.verifier.Recorded().Readers == nil || what.Issuer != recordfmt.GuardIssuer {
 		return
 	}
 
@@ -39,15 +39,15 @@ func FileByToken(s *Service, req *Request, t *token.Verified) {
 		names.Doubts = []string{"The token may still pass, because " + err.Error() + "."}
 	}
 	for _, reader := range readers {
-		if reader.Issuer != req.Issuer {
+		if reader.Issuer != what.Issuer {
 			names.AlsoUnder = append(names.AlsoUnder, reader.Issuer)
 		}
 	}
-	FileUnder(req, names)
+	what.FileUnder(names)
 }
 
 // NamesOf returns the other names that matter to an administrator's request about issuer. It may read the database.
-func NamesOf(s *Service, issuer string) issuernames.Names {
+func (s *Service) NamesOf(issuer string) issuernames.Names {
 	if s.verifier == nil {
 		return issuernames.Names{}
 	}
@@ -66,16 +66,16 @@ func (s *Service) ownName(issuer string) string {
 	return s.Names(rescind.Key{Issuer: issuer})[0].Issuer
 }
 
-// needsNames reports whether req must wait for NamesOf before it is stored. Other requests do not, so a database that
+// needsNames reports whether a target must wait for NamesOf before it is stored. Others do not, so a database that
 // does not answer cannot delay their effect.
-func (s *Service) needsNames(req Request) bool {
+func (s *Service) needsNames(what Target, from Sender) bool {
 	switch {
-	case req.names != nil:
+	case what.names != nil:
 		return false
-	case req.Action != Revoke && !s.endOf(recordfmt.GuardIssuer, req.ID).IsZero(): // That suspension may be a copy.
+	case what.Action != Revoke && !s.endOf(recordfmt.GuardIssuer, what.ID).IsZero(): // That suspension may be a copy.
 		return true
 	}
-	return req.Protocol == Administrator && s.ownName(req.Issuer) == recordfmt.GuardIssuer
+	return from.Protocol == Administrator && s.ownName(what.Issuer) == recordfmt.GuardIssuer
 }
 
 // endOf returns when the suspension of a user under issuer ends, or the zero time if there is none.
@@ -89,27 +89,27 @@ func (s *Service) endOf(issuer, user string) time.Time {
 // outlasts reports whether a is more than copiesEndWithin after b.
 func outlasts(a, b time.Time) bool { return a.After(b.Add(copiesEndWithin)) }
 
-// copiedKeys returns the keys besides req.Key under which req is stored.
-func (s *Service) copiedKeys(req Request) (keys []rescind.Key) {
-	if req.names == nil {
+// copiedKeys returns the keys besides what.Key under which the target is stored.
+func (s *Service) copiedKeys(what Target) (keys []rescind.Key) {
+	if what.names == nil {
 		return nil
 	}
 
-	issuers := slices.Clone(req.names.AlsoUnder)
-	for _, issuer := range req.names.LiftUnder {
-		if req.Action == Reinstate && !s.endOf(issuer, req.ID).IsZero() {
+	issuers := slices.Clone(what.names.AlsoUnder)
+	for _, issuer := range what.names.LiftUnder {
+		if what.Action == Reinstate && !s.endOf(issuer, what.ID).IsZero() {
 			issuers = append(issuers, issuer)
 		}
 	}
-	for _, neighbour := range req.names.Neighbours {
-		if req.Action != Revoke && neighbour.MayHoldCopy && s.holdsCopy(neighbour.Name, req.Key) {
+	for _, neighbour := range what.names.Neighbours {
+		if what.Action != Revoke && neighbour.MayHoldCopy && s.holdsCopy(neighbour.Name, what.Key) {
 			issuers = append(issuers, neighbour.Name)
 		}
 	}
 
 	slices.Sort(issuers)
 	for _, issuer := range slices.Compact(issuers) {
-		key := req.Key
+		key := what.Key
 		key.Issuer = issuer
 		if key.Scope == rescind.ScopeIss && key.ID != "" { // In this scope, the ID repeats the issuer's name.
 			key.ID = issuer

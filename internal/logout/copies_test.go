@@ -37,9 +37,9 @@ func TestARequestAppliesUnderItsOtherNames(t *testing.T) {
 			{Suspend, time.Second, rescind.Revoked}, // A suspension otherwise lifts the one under an alias.
 			{Reinstate, time.Second, rescind.Valid},
 		} {
-			req := Request{Revocation: rescind.Revocation{Key: own}, Action: step.action}
-			FileUnder(&req, issuernames.Names{AlsoUnder: []string{"app"}})
-			_, err := s.Revoke(t.Context(), req)
+			req := Target{Revocation: rescind.Revocation{Key: own}, Action: step.action}
+			req.FileUnder(issuernames.Names{AlsoUnder: []string{"app"}})
+			_, err := s.Revoke(t.Context(), req, Sender{}, Wait{})
 
 			lookup := rescind.Token{Issuer: "app", Subject: "ada", IssuedAt: rescind.MillisOf(time.Now().Add(step.issued))}
 			time.Sleep(time.Minute)
@@ -69,7 +69,7 @@ func TestALogoutThatCancelsItsOwnContextStillWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(token.ErrRevoked)
-		if isCutShort := awaitNextLogin(ctx, Request{}, NextLogin(time.Now()), maxLoginWait); isCutShort {
+		if isCutShort := awaitNextLogin(ctx, Sender{}, NextLogin(time.Now()), maxLoginWait); isCutShort {
 			t.Error("the wait for the next login has ended early")
 		}
 	})
@@ -115,15 +115,22 @@ func withNames(t *testing.T, names issuernames.Names, test func(*namesRig)) {
 	})
 }
 
-func about(issuer string, action Action) Request {
+func about(issuer string, action Action) Target {
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: "ada"}
-	return Request{Revocation: rescind.Revocation{Key: key}, Action: action, Protocol: Administrator}
+	return Target{Revocation: rescind.Revocation{Key: key}, Action: action}
 }
 
-// ask returns the warnings of a request.
-func (r *namesRig) ask(req Request) string {
+var administrator = Sender{Protocol: Administrator}
+
+// ask returns the warnings of an administrator's request.
+func (r *namesRig) ask(req Target) string {
 	r.Helper()
-	out, err := r.Revoke(r.Context(), req)
+	return r.askAs(administrator, req)
+}
+
+func (r *namesRig) askAs(from Sender, req Target) string {
+	r.Helper()
+	out, err := r.Revoke(r.Context(), req, from, Wait{})
 	if err != nil {
 		r.Fatal(err)
 	}
@@ -210,8 +217,8 @@ func TestAnAdministratorsRevocationUnderTheDefaultNameIsCopied(t *testing.T) {
 			{Scope: rescind.ScopeSub, Issuer: "app", ID: "ada"},
 			{Scope: rescind.ScopeIss, Issuer: "app", ID: "app"},
 		} {
-			req := Request{Revocation: rescind.Revocation{Key: key}, Protocol: Administrator}
-			out, err := batch.Revoke(r.Context(), req)
+			req := Target{Revocation: rescind.Revocation{Key: key}}
+			out, err := batch.Revoke(r.Context(), req, administrator, Wait{})
 			if err != nil || !slices.Contains(out.Warnings, "a doubt") {
 				r.Errorf("the warnings are %q, and the error is %v", out.Warnings, err)
 			}
@@ -230,9 +237,7 @@ func TestAnAdministratorsRevocationUnderTheDefaultNameIsCopied(t *testing.T) {
 func TestOtherRevocationsReadNoNames(t *testing.T) {
 	withNames(t, issuernames.Names{}, func(r *namesRig) {
 		r.store("app")
-		ownLogout := about("app", Revoke)
-		ownLogout.Protocol = Session
-		r.ask(ownLogout)
+		r.askAs(Sender{Protocol: Session}, about("app", Revoke))
 		r.ask(about("shop", Revoke))
 		if r.reads != 0 {
 			r.Errorf("the service has read the names %d times", r.reads)
@@ -259,8 +264,8 @@ func TestARevokedTokenChoosesItsApplication(t *testing.T) {
 		}
 		r.verifier.SetRecorded(recorded)
 
-		req := Request{Revocation: verified.This(), Protocol: Administrator}
-		FileByToken(r.Service, &req, verified)
+		req := Target{Revocation: verified.This()}
+		r.FileByToken(&req, verified)
 		warnings := r.ask(req)
 		if !strings.Contains(warnings, "a doubt") || !slices.Equal(req.names.AlsoUnder, []string{"shop"}) {
 			r.Errorf("the other names are %q, and the warnings %q", req.names.AlsoUnder, warnings)

@@ -1,7 +1,6 @@
 package logout
 
 import (
-	"context"
 	"strconv"
 
 	"rescind/internal/base/problem"
@@ -9,12 +8,6 @@ import (
 
 // unconfirmedNoteForUsers replaces the note of an unconfirmed receipt, whose reason may name nodes and settings.
 const unconfirmedNoteForUsers = "the logout is in effect, but not confirmed yet; it is safe to repeat the request"
-
-// AnswerEndUsers makes s write receipts for an application's end users, who must learn nothing about its settings or
-// servers. report gets each logout's warnings in their wording for the developer.
-func AnswerEndUsers(s *Service, report func(ctx context.Context, warnings []string)) {
-	s.reportWarnings = report
-}
 
 // forEndUser returns r with all of its members, but without the names of nodes and without advice for developers. The
 // nodes are numbered within the receipt, so a number does not identify a node across receipts.

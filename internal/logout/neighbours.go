@@ -13,19 +13,19 @@ import (
 )
 
 // warningsOfNeighbours is WarningsOf for a suspension or a reinstatement that has just been stored.
-func (s *Service) warningsOfNeighbours(req Request) []string {
-	if req.Protocol != Administrator && req.Action == Suspend { // The replicas that miss it report its record.
+func (s *Service) warningsOfNeighbours(what Target, from Sender) []string {
+	if from.Protocol != Administrator && what.Action == Suspend { // The replicas that miss it report its record.
 		return nil
 	}
-	if req.names == nil {
-		FileUnder(&req, NamesOf(s, req.Issuer))
+	if what.names == nil {
+		what.FileUnder(s.NamesOf(what.Issuer))
 	}
-	return WarningsOf(s, *req.names, req.ID, s.endOf(req.Issuer, req.ID))
+	return s.WarningsOf(*what.names, what.ID, s.endOf(what.Issuer, what.ID))
 }
 
 // WarningsOf returns the doubts of names, and a warning for each neighbour under which a user's suspension ends at
 // another time than end. The zero time means that the user is not suspended.
-func WarningsOf(s *Service, names issuernames.Names, user string, end time.Time) []string {
+func (s *Service) WarningsOf(names issuernames.Names, user string, end time.Time) []string {
 	warnings := slices.Clone(names.Doubts)
 	for _, neighbour := range names.Neighbours {
 		theirs := s.endOf(neighbour.Name, user)

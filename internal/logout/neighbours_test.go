@@ -19,8 +19,7 @@ func TestOnlyAnAdministratorIsWarnedOfARival(t *testing.T) {
 			if namesRival != isRival || strings.Contains(warnings, "--iss") { // The default name may have no row.
 				r.Errorf("the warnings are %q", warnings)
 			}
-			req.Protocol = Session
-			if warnings := r.ask(req); warnings != "" {
+			if warnings := r.askAs(Sender{Protocol: Session}, req); warnings != "" {
 				r.Errorf("a guard's method gets the warnings %q", warnings)
 			}
 		})
@@ -55,8 +54,8 @@ func TestAServiceWithoutAVerifierKnowsNoOtherName(t *testing.T) {
 	list := rescindtest.NewNode(time.Now)
 	s := &Service{Node: list, Abilities: nodeapi.Resolve(list), Log: slog.New(slog.DiscardHandler), AckTimeout: time.Hour}
 	req := about("app", Suspend)
-	FileByToken(s, &req, nil)
-	if out, err := s.Revoke(t.Context(), req); err != nil || len(out.Warnings) > 0 {
+	s.FileByToken(&req, nil)
+	if out, err := s.Revoke(t.Context(), req, administrator, Wait{}); err != nil || len(out.Warnings) > 0 {
 		t.Errorf("the warnings are %q, and the error is %v", out.Warnings, err)
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"rescind"
 	"rescind/internal/base/duration"
+	"rescind/internal/base/problem"
 	"rescind/internal/base/retry"
 	"rescind/internal/base/rules"
 	"rescind/token"
@@ -26,24 +28,32 @@ func (s *Service) nextLoginOf(issuer string, cutoff time.Time) time.Time {
 	return NextLogin(cutoff)
 }
 
-// SetOwnIssuer tells s the name of the node's own issuer. That issuer dates each login after the subject's logouts, so
-// a backend's logout of one of its subjects need not wait for the next second.
-func SetOwnIssuer(s *Service, issuer string) { s.ownIssuer = issuer }
+// afterNextLogin returns out, the outcome of a successful logout, once the subject's next token would pass.
+func (s *Service) afterNextLogin(ctx context.Context, what Target, from Sender, wait Wait, out Outcome) Outcome {
+	if what.Scope != rescind.ScopeSub || what.Action == Suspend {
+		return out
+	}
+	nextLogin := s.nextLoginOf(what.Issuer, out.IssuedBefore)
+	if isCutShort := awaitNextLogin(ctx, from, nextLogin, s.loginWait(what, from, wait)); isCutShort {
+		out.Warnings = append(out.Warnings, problem.LoginTooSoon)
+	}
+	return out
+}
 
-// loginWait returns how long the answer to req may be delayed for the subject's next login.
+// loginWait returns how long an answer may be delayed for the subject's next login.
 //
 // A backend or an administrator waits for as long as a guard's caller does. Some requests do not wait, because their
 // senders deliver many in a row and mint no token afterwards: those are the lines of a [Batch], which waits once at its
 // end, and a provider's events and logout tokens.
-func (s *Service) loginWait(req Request) time.Duration {
+func (s *Service) loginWait(what Target, from Sender, wait Wait) time.Duration {
 	switch {
 	case s.AwaitNextLogin:
 		return maxLoginWait
-	case req.AwaitNextLogin, req.Protocol == GlobalRevocation: // A proxy or a provider would time out.
+	case wait.untilNextSecond, from.Protocol == GlobalRevocation: // A proxy or a provider would time out.
 		return restOfSecond
-	case req.Remote == "", req.ByToken, req.Issuer == s.ownIssuer, req.Origin.Issuer != "":
+	case from.Remote == "", from.ByToken, what.Issuer == s.OwnIssuer, from.Origin.Issuer != "":
 		return 0
-	case req.purpose == rules.ForImport:
+	case wait.purpose == rules.ForImport:
 		return 0
 	}
 	return maxLoginWait
@@ -54,9 +64,9 @@ func (s *Service) loginWait(req Request) time.Duration {
 //
 // The answer to an HTTP request precedes the deadline, at which a middleware may replace it by an error. A method has
 // no receipt to tell its caller when to mint the next token, so its deadline leaves it at least a second.
-func lastMoment(ctx context.Context, req Request) (time.Time, bool) {
+func lastMoment(ctx context.Context, from Sender) (time.Time, bool) {
 	deadline, hasDeadline := ctx.Deadline()
-	if req.Remote != "" {
+	if from.Remote != "" {
 		return deadline.Add(-answerWithin), hasDeadline
 	}
 	return duration.Later(deadline, time.Now().Add(restOfSecond)), hasDeadline
@@ -64,7 +74,7 @@ func lastMoment(ctx context.Context, req Request) (time.Time, bool) {
 
 // awaitNextLogin waits until the time nextLogin, unless that takes longer than limit. The logout is in effect already,
 // so ctx cannot make it fail. isCutShort reports that the wait has begun, and has ended early because of ctx.
-func awaitNextLogin(ctx context.Context, req Request, nextLogin time.Time, limit time.Duration) (isCutShort bool) {
+func awaitNextLogin(ctx context.Context, from Sender, nextLogin time.Time, limit time.Duration) (isCutShort bool) {
 	if wait := time.Until(nextLogin); wait <= 0 || wait > limit {
 		return false
 	}
@@ -73,7 +83,7 @@ func awaitNextLogin(ctx context.Context, req Request, nextLogin time.Time, limit
 	}
 
 	until := nextLogin
-	if last, hasDeadline := lastMoment(ctx, req); hasDeadline && last.Before(nextLogin) {
+	if last, hasDeadline := lastMoment(ctx, from); hasDeadline && last.Before(nextLogin) {
 		until = last
 	}
 	if !retry.Pause(ctx, time.Until(until)) && isCallerWaiting(ctx) {

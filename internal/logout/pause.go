@@ -53,27 +53,29 @@ func (s *Service) AwaitCatchUp(ctx context.Context) error {
 	}
 }
 
-// allowForPause adjusts a request whose caller hung up while this process was frozen. A logout then ends only the
-// tokens from before the pause, and is reported as failed. A suspension or reinstatement has no effect, and
-// allowForPause returns an error for it.
-func (s *Service) allowForPause(ctx context.Context, req Request) (Request, error) {
+// allowForPause adjusts the targets of one request, whose caller hung up while this process was frozen. A logout then
+// ends only the tokens from before the pause, and is reported as failed. A suspension or reinstatement has no effect,
+// and allowForPause returns an error for it. All targets must have the same action.
+func (s *Service) allowForPause(ctx context.Context, from Sender, all ...*Target) error {
 	node := s.Abilities.Pauses
-	datedBySender := req.Origin.Issuer != "" && req.Action == Revoke && req.Protocol != GlobalRevocation
-	if node == nil || req.Remote == "" || datedBySender {
-		return req, nil
+	isDecision := all[0].Action != Revoke
+	datedBySender := from.Origin.Issuer != "" && !isDecision && from.Protocol != GlobalRevocation
+	if node == nil || from.Remote == "" || datedBySender {
+		return nil
 	}
 	began, ended, paused := node.RecentPause()
 	if !paused {
-		return req, nil
+		return nil
 	}
 	now := time.Now()
 	if retry.Pause(ctx, hangUpWait) {
-		return req, nil
+		return nil
 	}
-	if req.Action != Revoke {
-		s.audit(ctx, req, now, rescind.Receipt{}, errAbandoned)
-		return req, errAbandoned
+	if isDecision {
+		s.audit(ctx, *all[0], from, now, rescind.Receipt{}, errAbandoned)
+		return errAbandoned
 	}
+
 	backdate := func(r *rescind.Revocation) {
 		switch {
 		case r.IssuedBefore.IsZero() && !r.Withdraw && (r.Scope == rescind.ScopeSub || r.Scope == rescind.ScopeIss):
@@ -82,13 +84,13 @@ func (s *Service) allowForPause(ctx context.Context, req Request) (Request, erro
 			r.IssuedBefore = r.IssuedBefore.Add(-began)
 		}
 	}
-	backdate(&req.Revocation)
-	req.Before, req.Also = slices.Clone(req.Before), slices.Clone(req.Also)
-	for _, others := range [][]rescind.Revocation{req.Before, req.Also} {
-		for i := range others {
-			backdate(&others[i])
+	for _, what := range all {
+		backdate(&what.Revocation)
+		what.Before = slices.Clone(what.Before)
+		for i := range what.Before {
+			backdate(&what.Before[i])
 		}
+		what.Incomplete = cmp.Or(what.Incomplete, error(errAbandoned))
 	}
-	req.Incomplete = cmp.Or(req.Incomplete, error(errAbandoned))
-	return req, nil
+	return nil
 }

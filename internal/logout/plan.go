@@ -1,10 +1,13 @@
 package logout
 
 import (
+	"cmp"
+	"context"
 	"net/http"
 	"slices"
 	"strings"
 
+	"rescind"
 	"rescind/token"
 )
 
@@ -40,14 +43,21 @@ import (
 // The verifier applies these rules, because they depend on the issuer's settings, and because applications with their
 // own logout route call the same method. Only this method knows where a token was sent, so it adds the 403 for a token
 // of another audience that is not in a cookie.
-func (s *Service) plan(r *http.Request, tokens []string, everywhere bool) token.LogoutPlan {
+func (s *Service) plan(in incoming) token.LogoutPlan {
 	plan := s.verifier.PlanLogout(token.OwnLogout{
-		Tokens: tokens, Everywhere: everywhere, RefreshToken: func() (string, error) { return refreshTokenOf(r) },
+		Tokens:       in.presented.Tokens,
+		Everywhere:   in.route.Everywhere,
+		RefreshToken: func() (string, error) { return refreshTokenOf(in.request) },
 	})
 	for _, raw := range plan.Spared {
-		if plan.Err == nil && isSentOnPurpose(r, raw) {
+		if plan.Err == nil && isSentOnPurpose(in.request, raw) {
 			_, plan.Err = s.verifier.VerifyToEndSession(raw)
 		}
+	}
+
+	if in.badQuery != nil && len(plan.Steps) > 0 {
+		plan.Steps = nil
+		plan.Err = in.badQuery
 	}
 	return plan
 }
@@ -61,4 +71,42 @@ func isSentOnPurpose(r *http.Request, raw string) bool {
 		}
 	}
 	return hasToken(r.URL.RawQuery)
+}
+
+// CarryOut stores the steps of plan, for which only its tokens vouch. If plan.Err is set and a step is unconfirmed, the
+// error is a 503, because a client would conclude from a 401 that the logout is complete.
+func (s *Service) CarryOut(ctx context.Context, plan token.LogoutPlan, from Sender, wait Wait) (Outcome, error) {
+	steps := slices.DeleteFunc(slices.Clone(plan.Steps), func(s token.LogoutStep) bool {
+		return s.Scope == rescind.ScopeSub && s.ID == ""
+	})
+	if len(steps) < len(plan.Steps) {
+		plan.Err = ErrNoSubject
+	}
+	if plan.Err != nil {
+		from.Protocol = Protocol{}
+	}
+	from.ByToken = true
+	wait.untilNextSecond = plan.Err == nil
+
+	var all []Target
+	var overQuota error
+	for _, step := range steps {
+		if err := s.Charge(step.User, step.Revocation, step.Before...); err != nil {
+			overQuota = err
+			continue
+		}
+		all = append(all, Target{Revocation: step.Revocation, Before: step.Before, TokenLasts: step.TokenLasts})
+	}
+	if len(all) > 0 {
+		all[0].extraWarnings = plan.Warnings
+	}
+
+	out, err := s.RevokeAll(ctx, all, from, wait)
+	return out, cmp.Or(err, overQuota, plan.Err)
+}
+
+// ErrNoSubject is the error of "log out everywhere" for a token that names no user.
+var ErrNoSubject error = &rescind.InvalidError{
+	Field: "sub", Problem: "is missing from this token, so there is no user to log out; use DELETE /v1/session, " +
+		"or set subject-claim if another claim names the user",
 }

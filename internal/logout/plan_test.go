@@ -63,7 +63,8 @@ func endedBy(t *testing.T, state string, everywhere bool) (string, error) {
 	service := logout.New(k.Node, k.Verifier, slog.New(slog.DiscardHandler))
 	logOut := func(raw string, everywhere bool) error {
 		r := httptest.NewRequest("POST", "/logout", nil)
-		_, _, err := service.End(httptest.NewRecorder(), r, []string{raw}, everywhere, logout.Request{})
+		r.Header.Set("Authorization", "Bearer "+raw)
+		_, err := service.Serve(httptest.NewRecorder(), r, logout.Route{Everywhere: everywhere}, logout.Sender{})
 		return err
 	}
 

@@ -6,6 +6,7 @@ import (
 	"rescind"
 	"rescind/internal/base/problem"
 	"rescind/internal/protocol/nodeapi"
+	"rescind/token"
 )
 
 // Protocol defines the answers for one kind of caller. A logout has one of three results:
@@ -39,6 +40,13 @@ type Outcome struct {
 
 	rescind.Receipt
 	Confirmed bool // as many nodes as were asked for have acknowledged
+}
+
+// SetVersion sets the version header, so that a client can pass the version to the next node without parsing the body.
+func (o Outcome) SetVersion(w http.ResponseWriter) {
+	if o.Version != "" {
+		w.Header().Set(token.VersionHeader, o.Version)
+	}
 }
 
 // answer applies the table of Protocol to what a node has returned.

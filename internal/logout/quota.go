@@ -79,7 +79,7 @@ func (s *Service) Charge(user string, main rescind.Revocation, before ...rescind
 
 // ChargeAnonymous counts a record that no known user has caused towards q, which all such records share. The record
 // must have an expiry. If q is spent, ChargeAnonymous returns an error with the status 503.
-func ChargeAnonymous(s *Service, q *Quota, r rescind.Revocation) error {
+func (s *Service) ChargeAnonymous(q *Quota, r rescind.Revocation) error {
 	limit := min(s.freeCapacity()/userShare, maxAnonymous)
 	until := rescind.MillisOf(r.ExpiresAt.Add(rescind.RetentionMargin))
 	if !q.take("", 1, limit-1, until, rescind.MillisOf(time.Now())) {

@@ -38,16 +38,18 @@ func serviceFailing(id string, err error) (*logout.Service, *choosyNode) {
 	}, node
 }
 
-func byToken(scope rescind.Scope, id string) logout.Request {
+func targetOf(scope rescind.Scope, id string) logout.Target {
 	key := rescind.Key{Scope: scope, Issuer: "iss", ID: id}
-	return logout.Request{Revocation: rescind.Revocation{Key: key}, Protocol: logout.Session, ByToken: true}
+	return logout.Target{Revocation: rescind.Revocation{Key: key}}
 }
+
+var holder = logout.Sender{Protocol: logout.Session, ByToken: true}
 
 func TestTokenStaysValidUntilItsWholeLogoutIsStored(t *testing.T) {
 	s, node := serviceFailing("logins", rescind.ErrFull)
-	req := byToken(rescind.ScopeSub, "ada")
-	req.Before = []rescind.Revocation{byToken(rescind.ScopeJTI, "logins").Revocation}
-	if _, err := s.Revoke(t.Context(), req); !errors.Is(err, rescind.ErrFull) {
+	req := targetOf(rescind.ScopeSub, "ada")
+	req.Before = []rescind.Revocation{targetOf(rescind.ScopeJTI, "logins").Revocation}
+	if _, err := s.Revoke(t.Context(), req, holder, logout.Wait{}); !errors.Is(err, rescind.ErrFull) {
 		t.Fatalf("got %v", err)
 	}
 	if node.Check(rescind.Token{Issuer: "iss", Subject: "ada"}) != rescind.Valid {
@@ -56,16 +58,16 @@ func TestTokenStaysValidUntilItsWholeLogoutIsStored(t *testing.T) {
 }
 
 func TestOneUnconfirmedRecordMakesTheLogoutUnconfirmed(t *testing.T) {
-	first, second := byToken(rescind.ScopeJTI, "first"), byToken(rescind.ScopeJTI, "second")
+	first, second := targetOf(rescind.ScopeJTI, "first"), targetOf(rescind.ScopeJTI, "second")
 	for _, id := range []string{"first", "second"} {
 		s, _ := serviceFailing(id, rescind.ErrUnconfirmed)
-		if out, err := s.RevokeAll(t.Context(), []logout.Request{first, second}); err != nil || out.Status != 202 {
+		out, err := s.RevokeAll(t.Context(), []logout.Target{first, second}, holder, logout.Wait{})
+		if err != nil || out.Status != 202 {
 			t.Errorf("RevokeAll, %s: %d, %v", id, out.Status, err)
 		}
-		both := first
-		both.Also = []rescind.Revocation{second.Revocation}
-		if out, err := s.Revoke(t.Context(), both); err != nil || out.Status != 202 {
-			t.Errorf("Also, %s: %d, %v", id, out.Status, err)
+		both := logout.Message{Revocations: []rescind.Revocation{first.Revocation, second.Revocation}}
+		if out, err := s.RevokeMessage(t.Context(), both, holder); err != nil || out.Status != 202 {
+			t.Errorf("RevokeMessage, %s: %d, %v", id, out.Status, err)
 		}
 	}
 }
@@ -75,11 +77,11 @@ func TestTokensRepeatsAreAnnouncedOnce(t *testing.T) {
 	announced := 0
 	s.Repeats = new(logout.AnnouncedLogouts)
 	s.Announce = func(rescind.Revocation, rescind.Receipt, logout.Origin) { announced++ }
-	old := byToken(rescind.ScopeSub, "ada")
+	old := targetOf(rescind.ScopeSub, "ada")
 	old.IssuedBefore = time.Now().Add(-2 * time.Hour)
 	for range 5 {
-		s.Revoke(t.Context(), byToken(rescind.ScopeSID, "phone"))
-		s.Revoke(t.Context(), old)
+		s.Revoke(t.Context(), targetOf(rescind.ScopeSID, "phone"), holder, logout.Wait{})
+		s.Revoke(t.Context(), old, holder, logout.Wait{})
 		node.err = nil
 	}
 	if announced != 1 {

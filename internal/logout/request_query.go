@@ -11,38 +11,38 @@ import (
 	"rescind/internal/base/problem"
 )
 
-// Confirmation parses ?ack= and ?timeout=, which say on how many nodes a revocation must be durable and how long to
+// ReadWait parses ?ack= and ?timeout=, which say on how many nodes a revocation must be durable and how long to
 // wait for that. An omitted parameter yields the zero value. Asking for more nodes than exist is allowed and leads
 // to 202, because a node may be about to join.
 //
 // Other parameters are refused, because a misspelt "ack" would silently weaken the guarantee. Errors are of type
 // *rescind.InvalidError and never quote a value.
-func Confirmation(r *http.Request) (ack rescind.Ack, timeout time.Duration, err error) {
+func ReadWait(r *http.Request) (wait Wait, err error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return ack, 0, &rescind.InvalidError{Field: "query", Problem: "can't be parsed"}
+		return Wait{}, &rescind.InvalidError{Field: "query", Problem: "can't be parsed"}
 	}
 	for name, values := range query {
 		if name != "ack" && name != "timeout" {
-			return ack, 0, &rescind.InvalidError{
+			return Wait{}, &rescind.InvalidError{
 				Field: problem.PlainName(name), Problem: "is not a known parameter; the supported ones are " +
 					"ack and timeout",
 			}
 		}
 		if len(values) > 1 {
-			return ack, 0, &rescind.InvalidError{Field: name, Problem: "is given twice"}
+			return Wait{}, &rescind.InvalidError{Field: name, Problem: "is given twice"}
 		}
 	}
-	ack, err = rescind.ParseAck(query.Get("ack"))
-	if err != nil || query.Has("ack") && ack == rescind.AckDefault {
-		return ack, 0, &rescind.InvalidError{
+	wait.Ack, err = rescind.ParseAck(query.Get("ack"))
+	if err != nil || query.Has("ack") && wait.Ack == rescind.AckDefault {
+		return Wait{}, &rescind.InvalidError{
 			Field: "ack", Problem: "must be local, majority, all or a number of other nodes up to 10000",
 		}
 	}
 	if query.Has("timeout") {
-		timeout, err = ParseWait(query.Get("timeout"))
+		wait.Timeout, err = ParseWait(query.Get("timeout"))
 	}
-	return ack, timeout, err
+	return wait, err
 }
 
 // ParseWait parses a duration such as 500ms, or a plain number of seconds.

@@ -74,10 +74,9 @@ func TestRevoke(t *testing.T) {
 				}}
 			gone, cancel := context.WithCancel(t.Context())
 			cancel() // the client has hung up, and is logged out all the same
-			out, err := s.Revoke(gone, Request{
-				Revocation: session("secret"), Before: []rescind.Revocation{session("first")}, Ack: c.ack, Timeout: c.timeout,
-				Reason: "why", Caller: "who", Remote: "where", Endpoint: "how", Origin: Origin{Txn: "t"}, Protocol: Session,
-			})
+			what := Target{Revocation: session("secret"), Before: []rescind.Revocation{session("first")}, Reason: "why"}
+			from := Sender{Caller: "who", Remote: "where", Endpoint: "how", Origin: Origin{Txn: "t"}, Protocol: Session}
+			out, err := s.Revoke(gone, what, from, Wait{Ack: c.ack, Timeout: c.timeout})
 			if (err == nil) != c.stands || out.Confirmed != c.confirmed || (told == 1) != c.stands {
 				t.Errorf("%s: %+v, %v, told %d times", name, out, err, told)
 			}
@@ -123,10 +122,8 @@ func TestMessageCountsAsUsedOnceItsLogoutIsConfirmed(t *testing.T) {
 	} {
 		n := &node{fails: c.fails}
 		s := &Service{Node: n, AckTimeout: time.Minute, Log: slog.New(slog.DiscardHandler)}
-		_, err := s.Revoke(t.Context(), Request{
-			Revocation: session("first"), Also: []rescind.Revocation{session("second")}, Used: session("used"),
-			Protocol: BackChannel,
-		})
+		m := Message{Revocations: []rescind.Revocation{session("first"), session("second")}, Used: session("used")}
+		_, err := s.RevokeMessage(t.Context(), m, Sender{Protocol: BackChannel})
 		if asked, status := strings.Join(n.asked, " "), problem.Of(err).Status; asked != c.asked || status != c.status {
 			t.Errorf("%s: status %d after revoking %q", name, status, asked)
 		}
@@ -144,7 +141,7 @@ func (n *uncounted) Revoke(context.Context, rescind.Revocation, rescind.Ack) (re
 func TestUnconfirmedFirstStepDoesNotEndALogout(t *testing.T) {
 	n := new(uncounted)
 	s := &Service{Node: n, Log: slog.New(slog.DiscardHandler)}
-	out, err := s.Revoke(t.Context(), Request{Before: make([]rescind.Revocation, 1), Protocol: Session})
+	out, err := s.Revoke(t.Context(), Target{Before: make([]rescind.Revocation, 1)}, Sender{Protocol: Session}, Wait{})
 	if err != nil || out.Confirmed || n.revoked != 2 {
 		t.Errorf("%d of 2 are revoked: %+v, %v", n.revoked, out, err)
 	}
@@ -154,9 +151,10 @@ func TestOnlyAFutureExpiryIsBlamedOnTheLifetime(t *testing.T) {
 	refusal := &rescind.InvalidError{Field: "expires_at", Problem: "is refused"}
 	s := &Service{Node: &node{fails: map[string]error{"a": refusal}}, Log: slog.New(slog.DiscardHandler)}
 	for _, fromNow := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
-		req := Request{Revocation: session("a"), TokenLasts: time.Second, Ack: rescind.AckLocal}
+		req := Target{Revocation: session("a"), TokenLasts: time.Second}
 		req.ExpiresAt = time.Now().Add(fromNow)
-		if _, err := s.Revoke(t.Context(), req); errors.Is(err, refusal) != (fromNow < 0) {
+		_, err := s.Revoke(t.Context(), req, Sender{}, Wait{Ack: rescind.AckLocal})
+		if errors.Is(err, refusal) != (fromNow < 0) {
 			t.Errorf("an expiry %v from now: %v", fromNow, err)
 		}
 	}

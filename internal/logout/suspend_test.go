@@ -112,7 +112,6 @@ func TestADecisionIsConfirmedOnlyWithAllItsRecords(t *testing.T) {
 			node := &writeLog{Node: rescindtest.NewNode(time.Now), movesAt: c.movesAt, failures: c.failures}
 			s := &Service{Node: node, Abilities: nodeapi.Resolve(node), Log: slog.New(slog.DiscardHandler)}
 			req := about("shop", Suspend)
-			req.Ack = c.ack
 			if c.lifts {
 				req.Action = Reinstate
 			}
@@ -120,7 +119,7 @@ func TestADecisionIsConfirmedOnlyWithAllItsRecords(t *testing.T) {
 				req.Before = []rescind.Revocation{session("refresh")}
 			}
 			if c.hasCopy {
-				FileUnder(&req, issuernames.Names{AlsoUnder: []string{"app"}})
+				req.FileUnder(issuernames.Names{AlsoUnder: []string{"app"}})
 			}
 			if c.hasAliasBan {
 				former := rescind.Suspension{Issuer: "former", Subject: req.ID}
@@ -130,7 +129,7 @@ func TestADecisionIsConfirmedOnlyWithAllItsRecords(t *testing.T) {
 				}
 			}
 
-			out, err := s.Revoke(t.Context(), req)
+			out, err := s.Revoke(t.Context(), req, administrator, Wait{Ack: c.ack})
 			if err == nil && !out.Confirmed {
 				err = rescind.ErrUnconfirmed
 			}

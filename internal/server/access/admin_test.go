@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"rescind/internal/logout"
 	"rescind/internal/server/httpapi"
-	"rescind/internal/server/revoke"
 	"rescind/internal/testing/apitest"
 )
 
@@ -102,7 +102,7 @@ func TestNewRefusesBadConfigs(t *testing.T) {
 		"no verifier":       func(c *httpapi.Config) { c.Verifier = nil },
 		"endless lifetime":  func(c *httpapi.Config) { c.MaxLifetime = 1 << 62 },
 		"negative lifetime": func(c *httpapi.Config) { c.MaxLifetime = -1 },
-		"endless wait":      func(c *httpapi.Config) { c.AckTimeout = revoke.MaxWait + 1 },
+		"endless wait":      func(c *httpapi.Config) { c.AckTimeout = logout.MaxWait + 1 },
 		"negative wait":     func(c *httpapi.Config) { c.AckTimeout = -1 },
 	} {
 		bad := good

@@ -15,7 +15,6 @@ import (
 	"rescind/internal/base/problem"
 	"rescind/internal/base/userfile"
 	"rescind/internal/logout"
-	"rescind/internal/server/revoke"
 	"rescind/internal/server/wire"
 )
 
@@ -61,7 +60,7 @@ type BulkSummary struct {
 // idempotent, so a client may send lines again. The summary follows one wait for the other nodes, which covers all
 // lines.
 func (e *Endpoints) PostBulk(w http.ResponseWriter, r *http.Request) error {
-	ack, timeout, err := revoke.Confirmation(r)
+	wait, err := logout.ReadWait(r)
 	if err == nil {
 		err = wire.CheckType(r.Header, "application/x-ndjson")
 	}
@@ -81,7 +80,7 @@ func (e *Endpoints) PostBulk(w http.ResponseWriter, r *http.Request) error {
 	w.WriteHeader(http.StatusOK)
 	b := &bulk{
 		api: e, r: r, control: control, batch: e.Logout.NewBatch(),
-		asked:   e.Asked(r, logout.Request{Ack: ack, Timeout: timeout}),
+		from: e.SenderOf(r, logout.Administrator), wait: wait,
 		pending: make(chan *bulkJob, bulkAhead), idle: make(chan *bulkJob),
 	}
 	// As with a single revocation, the work goes on if the client has gone. It ends when an answer cannot be written.
@@ -96,7 +95,7 @@ func (e *Endpoints) PostBulk(w http.ResponseWriter, r *http.Request) error {
 	sum, err := b.answer(w)
 	cancel() // If the answers cannot be written, stop reading lines.
 	b.running.Wait()
-	b.batch.Summarize(r.Context(), b.asked, b.started)
+	b.batch.Summarize(r.Context(), b.from, b.started)
 	if err == nil {
 		_ = b.write(w, sum) // A client that has gone needs no summary.
 	}
@@ -108,7 +107,8 @@ func (e *Endpoints) PostBulk(w http.ResponseWriter, r *http.Request) error {
 type bulk struct {
 	api     *Endpoints
 	r       *http.Request
-	asked   logout.Request // what all lines have in common
+	from    logout.Sender
+	wait    logout.Wait
 	batch   *logout.Batch
 	control *http.ResponseController
 	pending chan *bulkJob  // in the order of the lines
@@ -207,9 +207,7 @@ func (b *bulk) revoke(n int, line []byte) bulkLine {
 	if err != nil {
 		return b.refuse(n, err)
 	}
-	req.Ack, req.Timeout = b.asked.Ack, b.asked.Timeout
-	req.Caller, req.Remote, req.Endpoint = b.asked.Caller, b.asked.Remote, b.asked.Endpoint
-	done, err := logout.Import(b.r.Context(), b.batch, req)
+	done, err := b.batch.Import(b.r.Context(), req, b.from, b.wait)
 	if err != nil {
 		return b.refuse(n, describeWithdrawal(req, err))
 	}
@@ -247,7 +245,7 @@ func (b *bulk) answer(w io.Writer) (sum BulkSummary, err error) {
 		}
 	}
 
-	failure := logout.AwaitEnforced(b.r.Context(), b.batch, b.asked)
+	failure := b.batch.AwaitEnforced(b.r.Context(), b.wait)
 	switch {
 	case b.failure == errEndlessLine:
 		failure = errEndlessLine

@@ -7,7 +7,6 @@ import (
 
 	"rescind"
 	"rescind/internal/base/duration"
-	"rescind/internal/logout"
 	"rescind/internal/server/wire"
 	"rescind/token"
 )
@@ -64,7 +63,7 @@ func (e *Endpoints) lookUp(iss wire.Text, subject string) (s token.SubjectStatus
 		return s, nil, aboutSubject(err)
 	}
 
-	names := logout.NamesOf(e.Logout, issuer)
+	names := e.Logout.NamesOf(issuer)
 	for _, name := range slices.Concat(names.AlsoUnder, names.LiftUnder) {
 		other, err := e.Verifier.ExplainSubject(name, subject)
 		if err != nil {
@@ -77,7 +76,7 @@ func (e *Endpoints) lookUp(iss wire.Text, subject string) (s token.SubjectStatus
 	if _, trusted := e.Verifier.Issuer(s.Issuer); !trusted {
 		warnings = append(warnings, "This node does not trust the issuer. Check its spelling.")
 	}
-	warnings = append(warnings, logout.WarningsOf(e.Logout, names, subject, s.SuspendedUntil)...)
+	warnings = append(warnings, e.Logout.WarningsOf(names, subject, s.SuspendedUntil)...)
 	return s, append(warnings, e.Verifier.SubjectWarnings(issuer, subject)...), nil
 }
 

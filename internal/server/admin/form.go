@@ -65,17 +65,14 @@ func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Pla
 		p.Revocation.IssuedBefore = time.Time{} // also cover tokens that were issued while the summary was read
 	}
 	r = access.AsAdmin(r, operator)
-	request := logout.Request{
-		Revocation: p.Revocation, Before: p.Before, Protocol: logout.Administrator, Ack: p.Ack, Reason: p.Reason,
-		ByName: p.ByName,
-	}
+	request := logout.Target{Revocation: p.Revocation, Before: p.Before, Reason: p.Reason, ByName: p.ByName}
 	switch p.Action {
 	case dashboard.Suspend:
 		request.Action, request.Until = logout.Suspend, p.Until
 	case dashboard.Reinstate:
 		request.Action = logout.Reinstate
 	}
-	out, err := e.Logout.Revoke(r.Context(), e.Asked(r, request))
+	out, err := e.Logout.Revoke(r.Context(), request, e.SenderOf(r, logout.Administrator), logout.Wait{Ack: p.Ack})
 	if err != nil {
 		return dashboard.Revoked{}, err
 	}

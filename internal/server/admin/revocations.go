@@ -9,7 +9,6 @@ import (
 	"rescind/internal/base/problem"
 	"rescind/internal/base/userfile"
 	"rescind/internal/logout"
-	"rescind/internal/server/revoke"
 	"rescind/internal/server/wire"
 	"rescind/token"
 )
@@ -34,7 +33,7 @@ type revocationRequest struct {
 
 // PostRevocation revokes by scope and identifier, or by token, and responds with the receipt.
 func (e *Endpoints) PostRevocation(w http.ResponseWriter, r *http.Request) error {
-	ack, timeout, err := revoke.Confirmation(r)
+	wait, err := logout.ReadWait(r)
 	if err != nil {
 		return err
 	}
@@ -46,13 +45,12 @@ func (e *Endpoints) PostRevocation(w http.ResponseWriter, r *http.Request) error
 	if err != nil {
 		return err
 	}
-	req.Ack, req.Timeout = ack, timeout
-	return describeWithdrawal(req, e.Serve(w, r, req))
+	return describeWithdrawal(req, e.Serve(w, r, req, e.SenderOf(r, logout.Administrator), wait))
 }
 
 // describeWithdrawal returns err, the result of req. If a withdrawal has hit a limit, the caller gets the text of err.
 // The number of withdrawn issuers has a fixed limit, so the usual advice to raise revocations.max would be wrong.
-func describeWithdrawal(req logout.Request, err error) error {
+func describeWithdrawal(req logout.Target, err error) error {
 	if req.Withdraw && problem.Of(err) == problem.Full {
 		return &problem.Error{Kind: problem.Full, Detail: err.Error()}
 	}
@@ -61,16 +59,16 @@ func describeWithdrawal(req logout.Request, err error) error {
 
 // parseRevocation reads and checks the whole request, so that a mistake is answered before anything is written. only is
 // the sole configured issuer, or "".
-func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Request, error) {
+func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Target, error) {
 	var req revocationRequest
 	err := wire.Decode(body, &req)
 	if err != nil {
-		return logout.Request{}, err
+		return logout.Target{}, err
 	}
 	if len(req.Reason.Value) > maxReason {
-		return logout.Request{}, errLongReason
+		return logout.Target{}, errLongReason
 	}
-	want := logout.Request{Protocol: logout.Administrator, Reason: req.Reason.Value}
+	want := logout.Target{Reason: req.Reason.Value}
 	if req.Token.Set {
 		err = e.byToken(&req, &want)
 	} else {
@@ -118,7 +116,7 @@ func (e *Endpoints) maxLifetime() time.Duration {
 }
 
 // byToken completes want with the revocation of the token in req, and with the revocations to store before it.
-func (e *Endpoints) byToken(req *revocationRequest, want *logout.Request) error {
+func (e *Endpoints) byToken(req *revocationRequest, want *logout.Target) error {
 	if req.Scope.Set || req.Iss.Set || req.ID.Set || req.IssuedBefore.Set || req.ExpiresAt.Set || req.Withdraw {
 		return &rescind.InvalidError{
 			Field: "token", Problem: "cannot be combined with scope, iss, id, issued_before, expires_at or withdraw; " +
@@ -134,7 +132,7 @@ func (e *Endpoints) byToken(req *revocationRequest, want *logout.Request) error 
 	}
 
 	want.Before = verified.Companions(want.Revocation)
-	logout.FileByToken(e.Logout, want, verified)
+	e.Logout.FileByToken(want, verified)
 	return nil
 }
 

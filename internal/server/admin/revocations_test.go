@@ -9,8 +9,8 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
+	"rescind/internal/logout"
 	"rescind/internal/server/httpapi"
-	"rescind/internal/server/revoke"
 	"rescind/internal/testing/apitest"
 )
 
@@ -78,7 +78,7 @@ func TestRevocationTakesEffectAndIsAudited(t *testing.T) {
 	r := apitest.New(t)
 	rec := r.Post("/v1/revocations?ack=1", `{"scope":"sub","id":"alice","reason":"stolen phone"}`)
 	apitest.WantStatus(t, rec, http.StatusCreated)
-	got := apitest.Decode[revoke.Receipt](t, rec.Body)
+	got := apitest.Decode[logout.Receipt](t, rec.Body)
 	apitest.WantStatus(t, r.Do("GET", "/v1/check", apitest.AccessToken(t), "", ""), http.StatusUnauthorized)
 	log := r.Log.String()
 	for _, want := range []string{
@@ -100,7 +100,7 @@ func TestRevocationByToken(t *testing.T) {
 		r := apitest.New(t)
 		rec := r.Post("/v1/revocations", `{"token":"`+raw+`","reason":"seen in a paste"}`)
 		apitest.WantStatus(t, rec, http.StatusCreated)
-		got := apitest.Decode[revoke.Receipt](t, rec.Body)
+		got := apitest.Decode[logout.Receipt](t, rec.Body)
 		if got.Scope != "jti" || got.ExpiresAt.After(time.Now().Add(time.Hour+time.Second)) {
 			t.Errorf("%s: receipt %+v", name, got)
 		}

@@ -7,7 +7,6 @@ import (
 
 	"rescind"
 	"rescind/internal/logout"
-	"rescind/internal/server/revoke"
 	"rescind/internal/server/wire"
 )
 
@@ -43,7 +42,7 @@ func (e *Endpoints) PostSuspend(w http.ResponseWriter, r *http.Request) error {
 	if body.Until.Set && body.Until.Value.IsZero() {
 		return &rescind.InvalidError{Field: "until", Problem: "lies in the past"}
 	}
-	req := logout.Request{Action: logout.Suspend, Until: body.Until.Value}
+	req := logout.Target{Action: logout.Suspend, Until: body.Until.Value}
 	return e.serveDecision(w, r, SuspendSuffix, body.reinstatementRequest, req)
 }
 
@@ -53,14 +52,15 @@ func (e *Endpoints) PostReinstate(w http.ResponseWriter, r *http.Request) error 
 	if err := readOptionalBody(w, r, &body); err != nil {
 		return err
 	}
-	return e.serveDecision(w, r, ReinstateSuffix, body, logout.Request{Action: logout.Reinstate})
+	return e.serveDecision(w, r, ReinstateSuffix, body, logout.Target{Action: logout.Reinstate})
 }
 
 // serveDecision completes req with the subject that precedes suffix in the path, and carries it out.
 func (e *Endpoints) serveDecision(
-	w http.ResponseWriter, r *http.Request, suffix string, body reinstatementRequest, req logout.Request,
-) (err error) {
-	if req.Ack, req.Timeout, err = revoke.Confirmation(r); err != nil {
+	w http.ResponseWriter, r *http.Request, suffix string, body reinstatementRequest, req logout.Target,
+) error {
+	wait, err := logout.ReadWait(r)
+	if err != nil {
 		return err
 	}
 	if len(body.Reason.Value) > maxReason {
@@ -75,9 +75,9 @@ func (e *Endpoints) serveDecision(
 	if err != nil {
 		return aboutSubject(err)
 	}
-	req.Protocol, req.Reason = logout.Administrator, body.Reason.Value
+	req.Reason = body.Reason.Value
 	req.ByName = true
-	return e.Serve(w, r, req)
+	return e.Serve(w, r, req, e.SenderOf(r, logout.Administrator), wait)
 }
 
 // aboutSubject renames the field id in err to sub, which is its name in a request about a user.

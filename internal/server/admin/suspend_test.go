@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
-	"rescind/internal/server/revoke"
+	"rescind/internal/logout"
 	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
@@ -37,7 +37,7 @@ func suspendAndReinstate(t *testing.T) {
 	until := time.Now().Add(time.Hour).Truncate(time.Second).UTC()
 	rec := r.Post(apitest.SuspendAlice, `{"until":"`+until.Format(time.RFC3339)+`","reason":"chargeback"}`)
 	apitest.WantStatus(t, rec, http.StatusCreated)
-	if got := apitest.Decode[revoke.Receipt](t, rec.Body); got.Until == nil || !got.Until.Equal(until) ||
+	if got := apitest.Decode[logout.Receipt](t, rec.Body); got.Until == nil || !got.Until.Equal(until) ||
 		got.Warnings != nil {
 		t.Errorf("receipt %+v", got)
 	}
@@ -76,7 +76,7 @@ func TestSuspensionRequestsAreChecked(t *testing.T) {
 		apitest.WantProblem(t, r.Post(c.path, c.body), problem.InvalidField, c.field)
 	}
 	r.WantCheck(apitest.AccessToken(t), http.StatusOK)
-	got := apitest.Decode[revoke.Receipt](t, r.Post(apitest.ReinstateAlice, `{}`).Body)
+	got := apitest.Decode[logout.Receipt](t, r.Post(apitest.ReinstateAlice, `{}`).Body)
 	if len(got.Warnings) != 1 || !strings.Contains(got.Warnings[0], "was not suspended") {
 		t.Errorf("warnings %q", got.Warnings)
 	}

@@ -65,7 +65,7 @@ func logOut(t *testing.T, node *cluster.Node, v *token.Verifier, raw string) (na
 	t.Helper()
 	before, plan := readFeed(t, node), v.PlanLogout(token.OwnLogout{Tokens: []string{raw}})
 	service := logout.New(node, v, slog.New(slog.DiscardHandler))
-	if _, err := service.CarryOut(t.Context(), plan, logout.Request{}); err != nil {
+	if _, err := service.CarryOut(t.Context(), plan, logout.Sender{}, logout.Wait{}); err != nil {
 		t.Fatal(err)
 	}
 	for _, step := range plan.Steps {

@@ -16,9 +16,9 @@ import (
 	"rescind/cluster"
 	"rescind/cluster/drivers"
 	"rescind/internal/base/problem"
+	"rescind/internal/logout"
 	"rescind/internal/network/embedded"
 	"rescind/internal/server/httpapi"
-	"rescind/internal/server/revoke"
 	"rescind/internal/testing/apitest"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
@@ -79,10 +79,10 @@ func newCluster(t *testing.T) ([]*apitest.Rig, *netfault.Link) {
 func TestReadYourLogout(t *testing.T) {
 	t.Parallel()
 	rigs, wire := newCluster(t)
-	logout := func(i int, raw, query string) (string, revoke.Receipt) {
+	logOut := func(i int, raw, query string) (string, logout.Receipt) {
 		rec := rigs[i].Do("DELETE", "/v1/session"+query, raw, "", "")
 		apitest.WantStatus(t, rec, http.StatusOK)
-		got := apitest.Decode[revoke.Receipt](t, rec.Body)
+		got := apitest.Decode[logout.Receipt](t, rec.Body)
 		if v := rec.Header().Get("Rescind-Version"); v == "" || v != got.Version {
 			t.Fatalf("header %q, receipt %q", v, got.Version)
 		}
@@ -90,7 +90,7 @@ func TestReadYourLogout(t *testing.T) {
 	}
 	for i := range 20 {
 		raw := apitest.AccessToken(t, "sid", fmt.Sprint("s", i))
-		version, _ := logout(i%3, raw, "?ack=local&timeout=1m")
+		version, _ := logOut(i%3, raw, "?ack=local&timeout=1m")
 		fixtures.Eventually(t, "401", func() bool {
 			rec := rigs[(i+1)%3].Ask("/v1/check", raw, "Rescind-Version", version)
 			if rec.Code == http.StatusOK {
@@ -101,7 +101,7 @@ func TestReadYourLogout(t *testing.T) {
 	}
 
 	all := apitest.AccessToken(t, "sid", "all")
-	_, receipt := logout(0, all, "?ack=all&timeout=1m")
+	_, receipt := logOut(0, all, "?ack=all&timeout=1m")
 	if len(receipt.Acknowledged) != 2 || len(receipt.Missing) != 0 || *receipt.WindowMS <= 0 {
 		t.Errorf("ack=all: %+v", receipt)
 	}
@@ -112,8 +112,8 @@ func TestReadYourLogout(t *testing.T) {
 	if receipt.Acknowledged[0].Node != "n1" || !slices.Equal(receipt.Missing, []string{"n2"}) {
 		t.Errorf("ack=all with n2 cut off: %+v", receipt)
 	}
-	logout(0, apitest.AccessToken(t, "sid", "most"), "?ack=majority&timeout=1m")
-	logout(0, apitest.AccessToken(t, "sid", "one"), "?ack=1&timeout=1m")
+	logOut(0, apitest.AccessToken(t, "sid", "most"), "?ack=majority&timeout=1m")
+	logOut(0, apitest.AccessToken(t, "sid", "one"), "?ack=1&timeout=1m")
 	logOutUnconfirmed(t, rigs[0], "10")
 	if rec := rigs[0].Post("/v1/revocations?ack=1&timeout=1m",
 		`{"scope":"jti","id":"x"}`); rec.Code != http.StatusCreated {
@@ -146,7 +146,7 @@ func TestReadYourLogout(t *testing.T) {
 
 // logOutUnconfirmed ends a new session at a node that reaches only one peer, which is too few for ack. On a busy
 // machine, the disk or that peer can miss the timeout too. It then tries again with another session.
-func logOutUnconfirmed(t *testing.T, r *apitest.Rig, ack string) (raw string, receipt revoke.Receipt) {
+func logOutUnconfirmed(t *testing.T, r *apitest.Rig, ack string) (raw string, receipt logout.Receipt) {
 	t.Helper()
 	fixtures.Eventually(t, "202 with one acknowledgement", func() bool {
 		raw = apitest.AccessToken(t, "sid", rand.Text())
@@ -155,7 +155,7 @@ func logOutUnconfirmed(t *testing.T, r *apitest.Rig, ack string) (raw string, re
 			return false
 		}
 		apitest.WantStatus(t, rec, http.StatusAccepted)
-		receipt = apitest.Decode[revoke.Receipt](t, rec.Body)
+		receipt = apitest.Decode[logout.Receipt](t, rec.Body)
 		if v := rec.Header().Get("Rescind-Version"); v == "" || v != receipt.Version {
 			t.Fatalf("header %q, receipt %q", v, receipt.Version)
 		}

@@ -9,8 +9,8 @@ import (
 
 	"rescind/cluster"
 	"rescind/cluster/drivers"
+	"rescind/internal/logout"
 	"rescind/internal/server/httpapi"
-	"rescind/internal/server/revoke"
 	"rescind/internal/testing/apitest"
 	"rescind/internal/testing/fixtures"
 )
@@ -43,7 +43,7 @@ func testOnARealNode(t *testing.T) {
 	apitest.WantStatus(t, r.Do("GET", "/v1/check", raw, "", ""), http.StatusOK)
 	rec := r.Do("DELETE", "/v1/session?ack=all", raw, "", "")
 	apitest.WantStatus(t, rec, http.StatusOK)
-	if got := apitest.Decode[revoke.Receipt](t, rec.Body); got.Scope != "sid" || got.Version == "" ||
+	if got := apitest.Decode[logout.Receipt](t, rec.Body); got.Scope != "sid" || got.Version == "" ||
 		got.WindowMS != nil {
 		t.Errorf("receipt %+v", got)
 	}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/server/revoke"
+	"rescind/internal/logout"
 )
 
 // NewServer returns a server for h, which is usually [API.Handler]. The server's timeouts and size limits keep a
@@ -35,7 +35,7 @@ func newServer(addr string, h http.Handler, logger *slog.Logger, handshakes *ato
 		Handler:           h,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       15 * time.Second,
-		WriteTimeout:      revoke.MaxWait + 30*time.Second,
+		WriteTimeout:      logout.MaxWait + 30*time.Second,
 		IdleTimeout:       2 * time.Minute,
 
 		// A request may carry a token of 32 KiB twice, in a header and in a cookie, and 16 KiB of other headers.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"rescind/internal/logout"
 	"rescind/internal/server/httpapi"
-	"rescind/internal/server/revoke"
 	"rescind/internal/testing/apitest"
 	"rescind/internal/testing/fixtures"
 )
@@ -74,7 +74,7 @@ func TestServerIsBounded(t *testing.T) {
 			t.Errorf("%s is %v", name, d)
 		}
 	}
-	if srv.WriteTimeout <= revoke.MaxWait {
+	if srv.WriteTimeout <= logout.MaxWait {
 		t.Error("the answer to the longest ?timeout= can't be written")
 	}
 	if srv.MaxHeaderBytes <= 0 || srv.HTTP2.MaxConcurrentStreams <= 0 || srv.ErrorLog == nil {

@@ -51,10 +51,10 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 			logout.MaxTokensPerSession))
 		return nil
 	}
-	return e.Serve(w, r, logout.Request{
-		Revocation: step.Revocation, Before: step.Before, TokenLasts: step.TokenLasts,
-		Protocol: logout.RFC7009, ByToken: true,
-	})
+	what := logout.Target{Revocation: step.Revocation, Before: step.Before, TokenLasts: step.TokenLasts}
+	from := e.SenderOf(r, logout.RFC7009)
+	from.ByToken = true
+	return e.Serve(w, r, what, from, logout.Wait{})
 }
 
 // Caller parses the request's form, which must contain the field that the parameter needed names, and authenticates the

@@ -45,9 +45,23 @@ func (e *Endpoints) actOnLogout(w http.ResponseWriter, r *http.Request, asked Lo
 		return err
 	}
 	defer release()
-	return e.Serve(w, r, asked.request(logout.Request{
-		Used: asked.Used, Protocol: logout.BackChannel, Reason: "back-channel logout",
-	}))
+	what := asked.logout("back-channel logout")
+	what.Used = asked.Used
+	return e.serveMessage(w, r, what, logout.BackChannel, asked.Origin)
+}
+
+// serveMessage carries out m, and answers with a status alone. If it returns an error, it has written no answer.
+func (e *Endpoints) serveMessage(
+	w http.ResponseWriter, r *http.Request, m logout.Message, protocol logout.Protocol, origin logout.Origin,
+) error {
+	from := e.SenderOf(r, protocol)
+	from.Origin = origin
+	out, err := e.Logout.RevokeMessage(r.Context(), m, from)
+	out.SetVersion(w)
+	if err == nil {
+		w.WriteHeader(out.Status)
+	}
+	return err
 }
 
 // reserve takes a lock on the single-use message that used names. If another request holds the lock, reserve waits,

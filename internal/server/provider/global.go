@@ -171,9 +171,9 @@ func (e *Endpoints) revokeSubject(w http.ResponseWriter, r *http.Request, by req
 		return err
 	}
 	m.Origin.Issuer = by.issuer
-	return e.Serve(w, r, m.request(logout.Request{
-		Used: by.used, Protocol: logout.GlobalRevocation, Reason: "global token revocation",
-	}))
+	what := m.logout("global token revocation")
+	what.Used = by.used
+	return e.serveMessage(w, r, what, logout.GlobalRevocation, m.Origin)
 }
 
 // everythingOf returns the revocations that end all current tokens of the user s. If no particular provider is asking,

@@ -127,13 +127,13 @@ var errTooEarly = &problem.Error{
 		"correct the clock and send the message again",
 }
 
-// request returns req with the revocations and the origin of m. m must have at least one revocation.
-func (m Message) request(req logout.Request) logout.Request {
-	req.Revocation, req.Also, req.Origin = m.Revocations[0], m.Revocations[1:], m.Origin
+// logout returns the revocations of m, of which there must be at least one. reason is for the audit log.
+func (m Message) logout(reason string) logout.Message {
+	what := logout.Message{Revocations: m.Revocations, Reason: reason}
 	if m.tooEarly {
-		req.Incomplete = errTooEarly
+		what.Incomplete = errTooEarly
 	}
-	return req
+	return what
 }
 
 // ending is what a provider reports as ended: the session, the subject's sessions, or both. A Key without an ID is

@@ -12,8 +12,10 @@ import (
 	"rescind/internal/logout"
 	"rescind/internal/server/ssf"
 	"rescind/internal/server/wire"
-	"rescind/token"
 )
+
+// eventReason is the reason that the audit log gives for a security event.
+const eventReason = "security event"
 
 // PostEvent receives a security event that a transmitter pushes (RFC 8935; Shared Signals, CAEP, RISC), and makes
 // the revocations that it calls for. It answers 202 once they are confirmed, or if there are none. A repeated event
@@ -33,12 +35,10 @@ func (p *Endpoints) PostEvent(w http.ResponseWriter, r *http.Request) error {
 		read := func(e ssf.Event) (Events, error) {
 			return awaitKeys(p, func() (Events, error) { return p.Messages.Events(e) })
 		}
-		from := p.Asked(r, logout.Request{Protocol: logout.PushedEvent})
+		from := p.SenderOf(r, logout.PushedEvent)
 		out, err = p.actOnEvent(outlastSender(r).Context(), event, read, from)
 	}
-	if out.Version != "" {
-		w.Header().Set(token.VersionHeader, out.Version)
-	}
+	out.SetVersion(w)
 	if err != nil {
 		return refuseEvent(w, err)
 	}
@@ -50,7 +50,7 @@ func (p *Endpoints) PostEvent(w http.ResponseWriter, r *http.Request) error {
 // an [ssf.Stream]. It returns nil once the revocations are confirmed, or if there are none. A *ssf.Refusal means
 // that the event is invalid. Any other error is a failure of this node.
 func (p *Endpoints) TakeEvent(ctx context.Context, e ssf.Event) error {
-	from := logout.Request{Protocol: logout.PolledEvent, Endpoint: "poll", Remote: e.Issuer}
+	from := logout.Sender{Protocol: logout.PolledEvent, Endpoint: "poll", Remote: e.Issuer}
 	_, err := p.actOnEvent(ctx, e, p.Messages.Events, from) // The next poll brings an event again whose key is new.
 	return eventFault(err)
 }
@@ -59,13 +59,13 @@ func (p *Endpoints) TakeEvent(ctx context.Context, e ssf.Event) error {
 // If both the node and the event are at fault, it returns the node's error, so that the transmitter sends the event
 // again.
 func (p *Endpoints) actOnEvent(
-	ctx context.Context, e ssf.Event, read func(ssf.Event) (Events, error), from logout.Request,
+	ctx context.Context, e ssf.Event, read func(ssf.Event) (Events, error), from logout.Sender,
 ) (out logout.Outcome, err error) {
 	asked, err := read(e)
-	from.Reason, from.Origin = "security event", asked.Origin
+	from.Origin = asked.Origin
 	if len(asked.Revocations) > 0 {
 		var failure error
-		out, failure = p.Logout.Revoke(ctx, asked.request(from))
+		out, failure = p.Logout.RevokeMessage(ctx, asked.logout(eventReason), from)
 		err = cmp.Or(failure, err)
 	}
 	for _, account := range asked.accounts {

@@ -51,7 +51,7 @@ func newAccountEvent(action logout.Action, subject rescind.Key, at rescind.Milli
 }
 
 // decide carries out e, unless e or a newer account event of its subject has been applied.
-func (p *Endpoints) decide(ctx context.Context, e accountEvent, from logout.Request) error {
+func (p *Endpoints) decide(ctx context.Context, e accountEvent, from logout.Sender) error {
 	release, err := p.reserve(ctx, e.used.Key)
 	if errors.Is(err, ErrRepeated) {
 		return nil
@@ -63,8 +63,10 @@ func (p *Endpoints) decide(ctx context.Context, e accountEvent, from logout.Requ
 	if latest, err := p.markLatest(ctx, e); !latest {
 		return err
 	}
-	from.Action, from.Key, from.Used = e.action, e.subject, e.used
-	_, err = p.Logout.Revoke(ctx, from)
+	what := logout.Message{
+		Revocations: []rescind.Revocation{{Key: e.subject}}, Action: e.action, Used: e.used, Reason: eventReason,
+	}
+	_, err = p.Logout.RevokeMessage(ctx, what, from)
 	return err
 }
 

@@ -13,7 +13,6 @@ import (
 	"rescind"
 	"rescind/internal/base/problem"
 	"rescind/internal/logout"
-	"rescind/internal/server/revoke"
 	"rescind/internal/testing/apitest"
 )
 
@@ -98,7 +97,7 @@ func TestLogoutThatIsNotConfirmedInTimeIs202(t *testing.T) {
 	r.Node.Hang, r.Node.Missing = true, []string{"c"}
 	rec := r.Do("DELETE", "/v1/session?ack=all&timeout=10ms", apitest.AccessToken(t), "", "")
 	apitest.WantStatus(t, rec, http.StatusAccepted)
-	got := apitest.Decode[revoke.Receipt](t, rec.Body)
+	got := apitest.Decode[logout.Receipt](t, rec.Body)
 	if got.Confirmed || len(got.Missing) != 1 || !strings.Contains(got.Note, "is propagating") {
 		t.Errorf("receipt %+v", got)
 	}

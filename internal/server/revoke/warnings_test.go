@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/internal/server/revoke"
+	"rescind/internal/logout"
 	"rescind/internal/testing/apitest"
 )
 
@@ -22,7 +22,7 @@ func TestRevocationsThatMayEndNothingGetWarnings(t *testing.T) {
 	} {
 		rec := r.Post("/v1/revocations", body)
 		apitest.WantStatus(t, rec, http.StatusCreated)
-		got := strings.Join(apitest.Decode[revoke.Receipt](t, rec.Body).Warnings, " ")
+		got := strings.Join(apitest.Decode[logout.Receipt](t, rec.Body).Warnings, " ")
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%.40s: warnings %q, want %q", body, got, want)
 		}
@@ -49,7 +49,7 @@ func warningsAboutWhatANodeHasSeen(t *testing.T) {
 	r := apitest.New(t)
 	warnings := func() string {
 		rec := r.Post("/v1/revocations", `{"scope":"sub","id":"bob"}`)
-		return strings.Join(apitest.Decode[revoke.Receipt](t, rec.Body).Warnings, "")
+		return strings.Join(apitest.Decode[logout.Receipt](t, rec.Body).Warnings, "")
 	}
 	if got := warnings(); !strings.Contains(got, "seen no token") ||
 		strings.Contains(r.Findings(), "revocation-warning") {

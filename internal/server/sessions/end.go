@@ -27,6 +27,6 @@ func (e *Endpoints) endOwn(w http.ResponseWriter, r *http.Request, everywhere bo
 	if name := e.Checks.TokenQuery; name != "" && r.URL.Query().Has(name) {
 		route.Ignores = func(parameter string) bool { return parameter == name }
 	}
-	_, err := e.Logout.Serve(w, r, route, e.Asked(r, logout.Request{}))
+	_, err := e.Logout.Serve(w, r, route, e.SenderOf(r, logout.Session))
 	return err
 }

@@ -7,8 +7,8 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
+	"rescind/internal/logout"
 	"rescind/internal/server/httpapi"
-	"rescind/internal/server/revoke"
 	"rescind/internal/testing/apitest"
 )
 
@@ -17,12 +17,12 @@ func TestLogoutOfOneDevice(t *testing.T) {
 	raw, other := apitest.AccessToken(t), apitest.AccessToken(t, "sid", "session-2", "jti", "token-2")
 	rec := r.Do("DELETE", "/v1/session", raw, "", "")
 	apitest.WantStatus(t, rec, http.StatusOK)
-	got := apitest.Decode[revoke.Receipt](t, rec.Body)
+	got := apitest.Decode[logout.Receipt](t, rec.Body)
 	if got.Scope != "sid" || !got.Confirmed || len(got.Acknowledged) != 2 || got.WindowMS == nil ||
 		*got.WindowMS != 2.25 {
 		t.Errorf("receipt %+v", got)
 	}
-	if got.Acknowledged[0] != (revoke.Acknowledgement{Node: "b", MS: 1.5}) || len(got.Digest) != 32 ||
+	if got.Acknowledged[0] != (logout.Acknowledgement{Node: "b", MS: 1.5}) || len(got.Digest) != 32 ||
 		got.ExpiresAt.IsZero() {
 		t.Errorf("receipt %+v", got)
 	}
@@ -36,7 +36,7 @@ func TestLogoutWithoutSessionEndsTheToken(t *testing.T) {
 	raw := apitest.AccessToken(t, "sid", nil)
 	rec := r.Do("DELETE", "/v1/session", raw, "", "")
 	apitest.WantStatus(t, rec, http.StatusOK)
-	if got := apitest.Decode[revoke.Receipt](t, rec.Body); got.Scope != "jti" {
+	if got := apitest.Decode[logout.Receipt](t, rec.Body); got.Scope != "jti" {
 		t.Errorf("scope %s, want jti", got.Scope)
 	}
 	apitest.WantStatus(t, r.Do("GET", "/v1/check", raw, "", ""), http.StatusUnauthorized)
@@ -49,7 +49,7 @@ func TestLogoutEverywhere(t *testing.T) {
 		apitest.AccessToken(t, "sub", "bob")
 	rec := r.Do("DELETE", "/v1/sessions?ack=majority&timeout=5", raw, "", "")
 	apitest.WantStatus(t, rec, http.StatusOK)
-	if got := apitest.Decode[revoke.Receipt](t, rec.Body); got.Scope != "sub" || got.IssuedBefore == nil {
+	if got := apitest.Decode[logout.Receipt](t, rec.Body); got.Scope != "sub" || got.IssuedBefore == nil {
 		t.Errorf("receipt %+v", got)
 	}
 	apitest.WantStatus(t, r.Do("GET", "/v1/check", other, "", ""), http.StatusUnauthorized)

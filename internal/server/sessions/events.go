@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/server/revoke"
+	"rescind/internal/logout"
 	"rescind/internal/server/sse"
 	"rescind/internal/server/wire"
 	"rescind/token"
@@ -87,7 +87,7 @@ func (e *Endpoints) pollTime(r *http.Request) (time.Duration, error) {
 				Problem: "is not a known parameter; the only one is timeout",
 			}
 		}
-		return revoke.ParseWait(values[0])
+		return logout.ParseWait(values[0])
 	}
 	return 0, nil
 }

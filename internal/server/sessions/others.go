@@ -13,7 +13,6 @@ import (
 	"rescind/internal/logout"
 	"rescind/internal/server/forwardauth"
 	"rescind/internal/server/oauth"
-	"rescind/internal/server/revoke"
 	"rescind/internal/server/wire"
 	"rescind/token"
 	"rescind/token/issuer"
@@ -30,14 +29,14 @@ const (
 
 // endedOthers is the answer to a logout that keeps one session. It holds the receipt and that session's new tokens.
 type endedOthers struct {
-	revoke.Receipt
+	logout.Receipt
 	Tokens *newSession `json:"tokens,omitzero"`
 }
 
 // EndNamedSession lets a backend log out one device by its session ID, for example from an account page that lists
 // the user's devices.
 func (e *Endpoints) EndNamedSession(w http.ResponseWriter, r *http.Request) error {
-	ack, timeout, err := revoke.Confirmation(r)
+	wait, err := logout.ReadWait(r)
 	if err != nil {
 		return err
 	}
@@ -47,10 +46,8 @@ func (e *Endpoints) EndNamedSession(w http.ResponseWriter, r *http.Request) erro
 			"issuer configured; send scope sid, id and iss to POST /v1/revocations"}
 	}
 	session := rescind.Key{Scope: rescind.ScopeSID, Issuer: iss, ID: strings.TrimPrefix(r.URL.Path, SessionPrefix)}
-	return e.Serve(w, r, logout.Request{
-		Revocation: rescind.Revocation{Key: session}, Protocol: logout.Session, Ack: ack, Timeout: timeout,
-		ByName: true,
-	})
+	what := logout.Target{Revocation: rescind.Revocation{Key: session}, ByName: true}
+	return e.Serve(w, r, what, e.SenderOf(r, logout.Session), wait)
 }
 
 // defaultIssuer returns the node's own issuer, or else the only one that it trusts, or else "".
@@ -77,7 +74,8 @@ func (e *Endpoints) EndOtherSessions(w http.ResponseWriter, r *http.Request) err
 		err = &problem.Error{Kind: problem.Token, Detail: "the token is not a refresh token"}
 	}
 	if err == nil {
-		err = e.keepOne(w, r, verified.Token.Subject, form.Get(RefreshToken), e.holder(r, form, client), logout.Request{})
+		from := e.SenderOf(r, logout.Session)
+		err = e.keepOne(w, r, verified.Token.Subject, form.Get(RefreshToken), e.holder(r, form, client), from, "")
 	}
 	if errors.Is(err, token.ErrPredated) { // OAuth has no error for a predated token, so answer as DELETE /v1/sessions.
 		problem.Write(w, err, forwardauth.Realm)
@@ -99,9 +97,12 @@ func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) 
 	subject := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, SubjectPrefix), PasswordSuffix)
 	var body passwordRequest
 	err := wire.ReadJSON(w, r, &body)
-	req := logout.Request{Reason: body.Reason.Value, Protocol: logout.Session, Origin: logout.Origin{NewPassword: true}}
+	req := logout.Target{Reason: body.Reason.Value}
+	from := e.SenderOf(r, logout.Session)
+	from.Origin.NewPassword = true
+	var wait logout.Wait
 	if err == nil {
-		req.Ack, req.Timeout, err = revoke.Confirmation(r)
+		wait, err = logout.ReadWait(r)
 	}
 	byToken := strings.Contains(body.Except.Value, ".")
 	switch {
@@ -114,7 +115,8 @@ func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) 
 				"sessions as of now",
 		}
 	case byToken:
-		err = e.keepOne(w, r, subject, body.Except.Value, issuer.RefreshOptions{DangerouslyWithoutProof: true}, req)
+		options := issuer.RefreshOptions{DangerouslyWithoutProof: true}
+		err = e.keepOne(w, r, subject, body.Except.Value, options, from, req.Reason)
 		// A 401 would tell the backend that its own credentials were refused, and not the user's refresh token.
 		if problem.Of(err).Status == http.StatusUnauthorized {
 			err = &rescind.InvalidError{
@@ -134,7 +136,7 @@ func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) 
 		return err
 	}
 	req.ByName = true
-	return e.Serve(w, r, req)
+	return e.Serve(w, r, req, from, wait)
 }
 
 // foreignOldPassword returns the revocation that logs subject out everywhere at an issuer that is not this node's own.
@@ -156,9 +158,10 @@ func (e *Endpoints) foreignOldPassword(subject string, body passwordRequest) (_ 
 // keepOne ends all sessions of subject except that of the refresh token, and answers with that session's next tokens.
 // If it returns an error, it has written no answer.
 func (e *Endpoints) keepOne(
-	w http.ResponseWriter, r *http.Request, subject, refreshToken string, o issuer.RefreshOptions, req logout.Request,
+	w http.ResponseWriter, r *http.Request, subject, refreshToken string, o issuer.RefreshOptions,
+	from logout.Sender, reason string,
 ) error {
-	ack, timeout, err := revoke.Confirmation(r)
+	wait, err := logout.ReadWait(r)
 	if err != nil {
 		return err
 	}
@@ -174,12 +177,12 @@ func (e *Endpoints) keepOne(
 	if err := e.Logout.Abandoned(r.Context()); err != nil {
 		return err
 	}
-	req.Key = rescind.Key{Scope: rescind.ScopeSub, Issuer: e.Issuer.Name(), ID: subject}
-	req.Protocol, req.Ack, req.Timeout = logout.Session, ack, timeout
+	user := rescind.Key{Scope: rescind.ScopeSub, Issuer: e.Issuer.Name(), ID: subject}
+	what := logout.Target{Revocation: rescind.Revocation{Key: user}, Reason: reason}
 	var pair issuer.Pair
-	out, err := e.Logout.Run(r.Context(), e.Asked(r, req),
+	out, err := e.Logout.Run(r.Context(), what, from, wait,
 		func(ctx context.Context) (ended rescind.Receipt, err error) {
-			pair, ended, err = e.Issuer.LogoutOthers(ctx, refreshToken, o, ack)
+			pair, ended, err = e.Issuer.LogoutOthers(ctx, refreshToken, o, wait.Ack)
 			return ended, err
 		})
 	if err != nil {
@@ -187,6 +190,6 @@ func (e *Endpoints) keepOne(
 	}
 	w.Header().Set(token.VersionHeader, out.Version)
 	wire.Write(w, out.Status,
-		endedOthers{revoke.NewReceipt(out.Receipt, out.Confirmed), &newSession{pair, pair.SessionID}})
+		endedOthers{logout.NewReceipt(out.Receipt, out.Confirmed), &newSession{pair, pair.SessionID}})
 	return nil
 }

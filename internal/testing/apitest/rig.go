@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"rescind/cluster"
+	"rescind/internal/logout"
 	"rescind/internal/server/httpapi"
-	"rescind/internal/server/revoke"
 )
 
 // Rig is an API with a fake node behind it and a log that can be searched.
@@ -65,7 +65,7 @@ func New(t testing.TB, change ...func(*httpapi.Config)) *Rig {
 		f(&cfg)
 	}
 	if _, isReal := cfg.Node.(*cluster.Node); isReal && cfg.AckTimeout == 0 {
-		cfg.AckTimeout = revoke.MaxWait // A busy machine can exceed the default.
+		cfg.AckTimeout = logout.MaxWait // A busy machine can exceed the default.
 	}
 	api, err := httpapi.New(cfg)
 	if err != nil {

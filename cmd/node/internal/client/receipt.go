@@ -15,11 +15,11 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
-	"rescind/internal/server/revoke"
+	"rescind/internal/logout"
 )
 
 // printReceipt prints r as a table. done is the first word, such as "revoked".
-func printReceipt(to io.Writer, r revoke.Receipt, done string) error {
+func printReceipt(to io.Writer, r logout.Receipt, done string) error {
 	before := "any time"
 	if r.IssuedBefore != nil {
 		before = r.IssuedBefore.Format(time.RFC3339)
@@ -47,7 +47,7 @@ func printReceipt(to io.Writer, r revoke.Receipt, done string) error {
 }
 
 // noteEnforcement warns a user who chose the expiry that the revocation outlasts it.
-func noteEnforcement(to io.Writer, r revoke.Receipt) {
+func noteEnforcement(to io.Writer, r logout.Receipt) {
 	fmt.Fprintf(to, "note: nodes enforce this revocation until at least %s (%.0fs after it expires), "+
 		"and then until a background sweep removes it\n",
 		r.ExpiresAt.Add(rescind.RetentionMargin).Format(time.RFC3339), rescind.RetentionMargin.Seconds())
@@ -62,7 +62,7 @@ func (c change) report(e Env, answer response, asJSON bool) (err error) {
 		}
 		return answer.problem()
 	}
-	var receipt revoke.Receipt
+	var receipt logout.Receipt
 	if err := answer.decode(&receipt); err != nil {
 		return err
 	}
