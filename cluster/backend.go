@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/network/delivery"
 	"rescind/internal/replica"
 )
 
@@ -220,7 +221,7 @@ func (backendDefaults) awaited(members []gossip.Member) (replicas []gossip.Membe
 func (b backendDefaults) send(out gossip.Outgoing) { b.node.network.send(out, b.soleTransport(out)) }
 
 // soleTransport returns the transport that suffices for a message, or nil.
-func (b backendDefaults) soleTransport(out gossip.Outgoing) messageTransport {
+func (b backendDefaults) soleTransport(out gossip.Outgoing) delivery.Transport {
 	if b.node.loop.gossipSuffices(out) {
 		return b.node.network.memberlist
 	}

@@ -34,7 +34,7 @@ func (d *databaseBackend) hasManyAcks() bool { return d.isQuiet() }
 
 // soleTransport prefers NATS in a large fleet, where one message replaces a datagram to each replica. A record that
 // the core repeats uses both transports.
-func (d *databaseBackend) soleTransport(out gossip.Outgoing) messageTransport {
+func (d *databaseBackend) soleTransport(out gossip.Outgoing) delivery.Transport {
 	b, isBatch := out.Message.Body.(*gossip.Batch)
 	isNewRecord := isBatch && out.To == 0 && b.Last() > d.lastBroadcast
 	if isNewRecord {

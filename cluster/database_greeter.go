@@ -29,7 +29,7 @@ func (d *databaseBackend) withOwnSubjects(drivers Drivers) Drivers {
 		return drivers
 	}
 	open, check := drivers.OpenNATS, d.cfg.keyCheck()
-	drivers.OpenNATS = func(e Endpoint, url string, c *NATS) (NATSClient, error) {
+	drivers.OpenNATS = func(e delivery.Endpoint, url string, c *NATS) (delivery.NATSClient, error) {
 		e.NATSGroup = fmt.Sprintf("db-%x", check[:8])
 		return open(e, url, c)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"rescind/gossip"
 	"rescind/internal/base/telemetry"
+	"rescind/internal/network/delivery"
 	"rescind/internal/protocol/lease"
 )
 
@@ -48,7 +49,7 @@ func offerLeases(feed lease.Feed, counters *counters, log *slog.Logger) *heldAck
 //
 // To the peers, this is a delay of at most 400 ms in the network. They suspect a node only after more than a second,
 // and a delay only widens their bounds on its clock.
-func (h *heldAcks) send(n *network, out gossip.Outgoing, only messageTransport) {
+func (h *heldAcks) send(n *network, out gossip.Outgoing, only delivery.Transport) {
 	if h == nil || !acknowledges(out.Message) {
 		n.send(out, only)
 		return

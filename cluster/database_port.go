@@ -5,6 +5,8 @@ import (
 	"net"
 	"strings"
 	"syscall"
+
+	"rescind/internal/network/delivery"
 )
 
 // usualPort is where a replica gossips unless its settings name a port, or another process has this one.
@@ -13,10 +15,10 @@ const usualPort = "7946"
 // withGossip returns drivers whose gossip finds a port by itself, and knows the fleet's size.
 func (d *databaseBackend) withGossip(drivers Drivers) Drivers {
 	open := drivers.OpenMemberlist
-	drivers.OpenMemberlist = func(e Endpoint, options MemberlistOptions) (Memberlist, error) {
+	drivers.OpenMemberlist = func(e delivery.Endpoint, options delivery.MemberlistOptions) (delivery.Memberlist, error) {
 		var failure error
-		for _, attempt := range options.attempts() {
-			options.Gossip = attempt
+		for _, attempt := range Gossip(options.GossipSettings).attempts() {
+			options.GossipSettings = delivery.GossipSettings(attempt)
 			list, err := open(e, options)
 			if err != nil && options.Advertise != "" && !isPortTaken(err) {
 				return nil, err // Another port does not make up for a wrong setting.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/network/delivery"
 	"rescind/internal/protocol/fleet"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"
@@ -293,12 +294,13 @@ func TestOnlyATakenPortMovesAnAdvertisedAddress(t *testing.T) {
 		{advertise: "api:7946", failure: errors.New("no such host"), want: []string{"api:7946"}},
 	} {
 		var got []string
-		fail := func(_ Endpoint, o MemberlistOptions) (Memberlist, error) {
+		fail := func(_ delivery.Endpoint, o delivery.MemberlistOptions) (delivery.Memberlist, error) {
 			got = append(got, o.Advertise)
 			return nil, c.failure
 		}
 		open := new(databaseBackend).withGossip(Drivers{OpenMemberlist: fail}).OpenMemberlist
-		_, err := open(Endpoint{}, MemberlistOptions{Gossip: Gossip{Advertise: c.advertise}})
+		settings := delivery.GossipSettings{Advertise: c.advertise}
+		_, err := open(delivery.Endpoint{}, delivery.MemberlistOptions{GossipSettings: settings})
 		if !errors.Is(err, c.failure) || !slices.Equal(got, c.want) {
 			t.Errorf("after %q, gossip has tried %q and returned %v; want %q", c.failure, got, err, c.want)
 		}
@@ -307,7 +309,7 @@ func TestOnlyATakenPortMovesAnAdvertisedAddress(t *testing.T) {
 
 func TestGossipSaysWhyItFallsBackToLoopback(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		onlyLoopback := func(e Endpoint, o MemberlistOptions) (Memberlist, error) {
+		onlyLoopback := func(e delivery.Endpoint, o delivery.MemberlistOptions) (delivery.Memberlist, error) {
 			if strings.HasPrefix(o.Bind, ":") {
 				return nil, errors.New("no private address")
 			}

@@ -21,7 +21,7 @@ import (
 //
 // Reads and writes ignore contexts, because a write that has begun cannot be cancelled.
 type diskBackend struct {
-	Disk
+	durable.Disk
 	membership
 	backendDefaults
 
@@ -32,7 +32,7 @@ type diskBackend struct {
 
 func (d Drivers) openDiskBackend(n *Node) (*diskBackend, error) {
 	cfg := n.cfg
-	disk, err := d.OpenDisk(cfg, StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck()}, n.log)
+	disk, err := d.OpenDisk(cfg, durable.StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck()}, n.log)
 	if err != nil {
 		return nil, fmt.Errorf("open the revocations in %s: %w", cfg.DataDir, err)
 	}

@@ -14,6 +14,7 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/gossip"
+	"rescind/internal/storage/durable"
 )
 
 // namedCluster is the membership of a cluster whose members are listed in Config.Members.
@@ -24,7 +25,7 @@ type namedCluster struct {
 	cfg   Config
 	state *nodeState
 	set   *filter.Set
-	disk  Disk
+	disk  durable.Disk
 
 	quorum   *gossip.Quorum // The cached result of NamedMembers.Quorum.
 	quorumAt time.Duration  // When the cached result was computed, on the monotonic clock.

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/nats-io/nats.go"
+
+	"rescind/internal/network/delivery"
 )
 
 // allDrivers is drivers.All, and virtualDrivers are the same drivers with NATS clients that dial the virtual network.
@@ -25,7 +27,7 @@ func testDrivers() Drivers {
 
 	d := virtualDrivers
 	d.OpenMemberlist, d.Listen = openVirtualGossip, listenIdly
-	d.OpenNATS = func(e Endpoint, url string, c *NATS) (NATSClient, error) {
+	d.OpenNATS = func(e delivery.Endpoint, url string, c *NATS) (delivery.NATSClient, error) {
 		if realServerAt(url) != nil {
 			return virtualDrivers.OpenNATS(e, url, c)
 		}

@@ -20,7 +20,7 @@ import (
 // delay in reading the stream, so a node that stops reading becomes stale even if it reaches its peers. There are no
 // leases. A node gets a new ID at every start, so the stream keeps no restart counter and no list of peers for it.
 type jetStreamBackend struct {
-	Stream
+	durable.Stream
 	*logCluster
 	backendDefaults
 
@@ -33,7 +33,7 @@ func (d Drivers) openJetStreamBackend(n *Node) (*jetStreamBackend, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck(), Sealers: sealers, Ring: cfg.ring()}
+	k := durable.StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck(), Sealers: sealers, Ring: cfg.ring()}
 	stream, err := d.OpenStream(cfg, n.natsServer.clientURL(cfg), k, n.log)
 	if err != nil {
 		return nil, fmt.Errorf("open %w", err)
@@ -118,7 +118,7 @@ func (l *jetStreamBackend) fillStatus(s *Status, v *view) {
 	}
 	s.Reasons = []Reason{{ReasonLoading, "reading the stream of revocations"}}
 	if _, outage := l.Trouble(); outage != nil {
-		s.Reasons[0] = because(l.OutageKind(outage), "waiting for the stream of revocations: %v", outage)
+		s.Reasons[0] = because(outageReasons[l.OutageKind(outage)], "waiting for the stream of revocations: %v", outage)
 	}
 }
 
@@ -162,7 +162,7 @@ func (l *jetStreamBackend) outage() (<-chan struct{}, error) {
 	switch {
 	case err == nil:
 		return changed, nil
-	case l.OutageKind(err) == ReasonStoreFull:
+	case l.OutageKind(err) == durable.OutageFull:
 		return changed, fmt.Errorf("%w: %w: %w", rescind.ErrFull, rescind.ErrStoreFull, err)
 	}
 	return changed, fmt.Errorf("%w: %w", rescind.ErrUnavailable, err)
@@ -171,7 +171,7 @@ func (l *jetStreamBackend) outage() (<-chan struct{}, error) {
 func (l *jetStreamBackend) warnings(v *view) []Reason {
 	reasons := l.backendDefaults.warnings(v)
 	if _, err := l.Trouble(); err != nil {
-		reasons = append(reasons, outageWarning(l.OutageKind(err), err))
+		reasons = append(reasons, outageWarning(outageReasons[l.OutageKind(err)], err))
 	}
 	if err := l.ReadTrouble(); err != nil && !Has(reasons, ReasonStoreAway) {
 		reasons = append(reasons, because(ReasonStoreUnread, "it cannot read the stream of revocations: %v", err))
@@ -187,4 +187,12 @@ func (l *jetStreamBackend) warnings(v *view) []Reason {
 			"the stream of revocations allows roll-up headers, so anyone who may publish to it can erase it"))
 	}
 	return reasons
+}
+
+// outageReasons has the reason that Status gives for each kind of outage of the stream.
+var outageReasons = [...]ReasonKind{
+	durable.OutageAway:  ReasonStoreAway,
+	durable.OutageFull:  ReasonStoreFull,
+	durable.OutageLost:  ReasonStoreLost,
+	durable.OutageUnfit: ReasonStoreUnfit,
 }

@@ -13,6 +13,7 @@ import (
 	"rescind/filter"
 	"rescind/internal/base/retry"
 	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/storage/durable"
 )
 
 // strictClaims enforces one-time tokens in strict mode. Before a node accepts such a token, it claims the token (marks
@@ -28,7 +29,7 @@ import (
 // buckets. All nodes share the buckets, so if nodes became unready instead, one NATS fault would stop every check in
 // the cluster.
 type strictClaims struct {
-	buckets      Buckets
+	buckets      durable.Buckets
 	set          *filter.Set
 	records      *recordSet
 	writer       *writer
@@ -52,7 +53,7 @@ func (d Drivers) openStrictClaims(
 		_, found := set.Lookup(digest)
 		return found
 	}
-	options := BucketOptions{NATSURL: natsURL, KeyCheck: cfg.keyCheck(), Knows: knows, Logger: log}
+	options := durable.BucketOptions{NATSURL: natsURL, KeyCheck: cfg.keyCheck(), Knows: knows, Logger: log}
 	buckets, err := d.OpenBuckets(cfg, options)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)

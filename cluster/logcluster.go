@@ -18,21 +18,10 @@ import (
 type logCluster struct {
 	*openCluster
 	owner  *Node
-	stream sharedStream
+	stream durable.SharedLog
 
 	readAsOf     time.Duration // The node has read every record that the log had acknowledged by this time.
 	readyFromLog bool          // The node has caught up from the log alone, without a peer.
-}
-
-// sharedStream is what a logCluster needs to know of a log that all nodes share.
-type sharedStream interface {
-	// Held returns how far the set holds each writer's records. The set also holds every record that the log had
-	// acknowledged by the time asOf.
-	Held() (positions map[uint64]durable.Position, asOf time.Duration)
-
-	StreamID() uint64 // StreamID distinguishes the log from any other.
-	Intact() bool     // Intact reports whether the log is not known to have lost records.
-	Blank() bool      // Blank reports whether the log is empty.
 }
 
 // logSettleTime is how long a node without peers keeps reading the shared log before it becomes ready. Within this time
@@ -40,7 +29,7 @@ type sharedStream interface {
 // reader can tell whether the log has lost any.
 const logSettleTime = 3 * rules.MarkEvery
 
-func newLogCluster(n *Node, stream sharedStream) *logCluster {
+func newLogCluster(n *Node, stream durable.SharedLog) *logCluster {
 	return &logCluster{openCluster: newOpenCluster(n), owner: n, stream: stream}
 }
 

@@ -140,7 +140,7 @@ func TestAKilledPeerIsNoHolder(t *testing.T) {
 }
 
 // broadcastsOnly loses every message to a single peer, so no peer gets a snapshot.
-type broadcastsOnly struct{ messageTransport }
+type broadcastsOnly struct{ delivery.Transport }
 
 func (broadcastsOnly) Send(delivery.Node, []byte) bool { return true }
 

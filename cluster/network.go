@@ -21,21 +21,6 @@ import (
 	"rescind/internal/protocol/recordfmt"
 )
 
-// messageTransport carries opaque messages between nodes. It may lose, duplicate or reorder them. Sending never
-// blocks.
-type messageTransport interface {
-	Name() string
-	Broadcast(msg []byte)
-	Send(to delivery.Node, msg []byte) bool
-
-	// Limit returns the maximum size in bytes of a message to the given node. If the parameter to is 0, Limit returns
-	// the maximum size of a broadcast. The result is 0 if the transport currently has no route.
-	Limit(to delivery.Node) int
-
-	Status() delivery.Status
-	Close(ctx context.Context) error
-}
-
 // network sends and receives the core's messages over memberlist and NATS.
 //
 // It guarantees that every outgoing message is encrypted, and that an incoming message reaches the inbox only if it is
@@ -57,10 +42,10 @@ type network struct {
 	sealer *seal.Ring
 	guard  seal.Guard // The guard rejects duplicates and replays.
 
-	transports []messageTransport
+	transports []delivery.Transport
 	// These two transports are also in the slice above. Each is nil if it is off.
-	memberlist Memberlist
-	nats       NATSClient
+	memberlist delivery.Memberlist
+	nats       delivery.NATSClient
 	rotation   atomic.Uint64 // A round-robin counter that picks the transport for large messages.
 	ackRoutes  ackRoutes
 
@@ -95,12 +80,12 @@ func (n *network) open(d Drivers, self delivery.Node, natsURL string) (err error
 	if n.sealer, err = seal.NewRing(n.cfg.Cluster, sealKeys(n.cfg.transportKeys())); err != nil {
 		return fmt.Errorf("prepare the encryption of cluster messages: %w", err)
 	}
-	endpoint := Endpoint{
+	endpoint := delivery.Endpoint{
 		Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: self,
 		Handler: n.receive, OnChange: func() { signal(n.changed) }, Logger: n.log,
 	}
 	if g := n.cfg.Gossip; g != nil {
-		options := MemberlistOptions{Gossip: *g}
+		options := delivery.MemberlistOptions{GossipSettings: delivery.GossipSettings(*g)}
 		if len(n.cfg.Key) > 0 {
 			options.Keys = memberlistKeys(n.cfg.transportKeys())
 		}
@@ -153,7 +138,7 @@ const smallMessage = 1200
 //
 // Some small messages skip a transport; standby.go describes which. A broadcast that fits into a datagram goes over the
 // transport only, unless that is nil.
-func (n *network) send(out gossip.Outgoing, only messageTransport) {
+func (n *network) send(out gossip.Outgoing, only delivery.Transport) {
 	buffer := plaintexts.Get().(*[]byte)
 	defer plaintexts.Put(buffer)
 	plain := out.Message.Append(*buffer)
@@ -162,7 +147,7 @@ func (n *network) send(out gossip.Outgoing, only messageTransport) {
 }
 
 // sendEncoded is like send, for a message whose encoding is plain. It reads only the type of the message's body.
-func (n *network) sendEncoded(out gossip.Outgoing, plain []byte, only messageTransport) {
+func (n *network) sendEncoded(out gossip.Outgoing, plain []byte, only delivery.Transport) {
 	n.counters.countSent(out.Message.Body, len(plain))
 	if len(n.transports) == 0 {
 		return

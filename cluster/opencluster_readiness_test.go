@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -110,7 +111,7 @@ func both(a, b func(*Config)) func(*Config) { return func(c *Config) { a(c); b(c
 // silentSeed returns a virtual address that accepts connections and never answers. After stop, it refuses them.
 func silentSeed(t *testing.T) (address string, stop func()) {
 	t.Helper()
-	mute := must(openVirtualGossip(Endpoint{}, MemberlistOptions{})).(*virtualGossip)
+	mute := must(openVirtualGossip(delivery.Endpoint{}, delivery.MemberlistOptions{})).(*virtualGossip)
 	withVirtualNet(func() { mute.isCut = true })
 	stop = func() { mute.Close(t.Context()) }
 	t.Cleanup(stop)

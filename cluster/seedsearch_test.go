@@ -10,6 +10,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/base/rules"
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -196,10 +197,10 @@ func TestSearchExpectsAHeartbeatOnlyJustAfterAnAnswer(t *testing.T) {
 // A replica answers at its address a moment before its first heartbeat arrives. This test prolongs that moment.
 func TestNewStoreWaitsForANodeThatAnswers(t *testing.T) {
 	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
-		endpoint := Endpoint{
+		endpoint := delivery.Endpoint{
 			Cluster: rules.DefaultCluster, Name: "mute", Node: 1, Handler: func(string, []byte) {}, OnChange: func() {},
 		}
-		mute := must(openVirtualGossip(endpoint, MemberlistOptions{}))
+		mute := must(openVirtualGossip(endpoint, delivery.MemberlistOptions{}))
 		defer mute.Close(t.Context())
 		staysUnready(t, answers, startNode(t, member("a", mute.Addr())))
 	})

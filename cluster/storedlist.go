@@ -8,6 +8,7 @@ import (
 	"rescind/filter"
 	"rescind/internal/protocol/keys"
 	"rescind/internal/replica"
+	"rescind/internal/storage/durable"
 )
 
 // ReadDisk returns the list in the data directory of cfg, in a node without storage or peers. Opening a directory locks
@@ -17,7 +18,7 @@ func (d Drivers) ReadDisk(cfg Config) (*replica.Lone, error) {
 	if err != nil {
 		return nil, err
 	}
-	checks := StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck()}
+	checks := durable.StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck()}
 	disk, err := d.OpenDisk(cfg, checks, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"rescind/gossip"
 	"rescind/internal/base/retry"
+	"rescind/internal/network/delivery"
 )
 
 // takeover keeps a starting member with a store unready while replicas in memory may hold revocations that it lacks.
@@ -106,7 +107,7 @@ func noQuietPeers() map[gossip.Origin]string { return nil }
 
 // search surveys the seeds until the node is ready or ctx ends. It also listens on nats, unless that is nil.
 // quietPeers returns the running replicas that send no heartbeats.
-func (t *takeover) search(ctx context.Context, nats NATSClient, quietPeers func() map[gossip.Origin]string) {
+func (t *takeover) search(ctx context.Context, nats delivery.NATSClient, quietPeers func() map[gossip.Origin]string) {
 	if !t.state.hasPeers || (nats != nil && !retry.Pause(ctx, min(listenOnNATS, t.cfg.JoinTimeout))) {
 		return
 	}

@@ -5,15 +5,16 @@ import (
 	"testing"
 
 	"rescind/internal/base/rules"
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
 
 func TestBootstrapOverridesAnObstacleButWaitsForAnExpectedHeartbeat(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		endpoint := Endpoint{
+		endpoint := delivery.Endpoint{
 			Cluster: rules.DefaultCluster, Name: "mute", Node: 1, Handler: func(string, []byte) {}, OnChange: func() {},
 		}
-		mute := must(openVirtualGossip(endpoint, MemberlistOptions{}))
+		mute := must(openVirtualGossip(endpoint, delivery.MemberlistOptions{}))
 		defer mute.Close(t.Context())
 		cfg := diskMembers(t)("a", mute.Addr())
 		cfg.Bootstrap = true

@@ -1,6 +1,6 @@
 package cluster
 
-// typeName is secret.Named for a Node, which applications know as cluster.Node.
+// typeName is secret.Named for a Node.
 type typeName struct{}
 
 // String returns the name of the type.

@@ -78,7 +78,7 @@ func lookUpVirtually(seed string) (answer virtualName, isDynamic bool) {
 
 // virtualPort is the part that both transports share: it passes arriving messages to the node, in order.
 type virtualPort struct {
-	Endpoint
+	delivery.Endpoint
 	arrivals chan virtualMessage
 	ctx      context.Context
 	stop     context.CancelFunc
@@ -97,7 +97,7 @@ type virtualMessage struct {
 	due   time.Time
 }
 
-func (p *virtualPort) open(e Endpoint) {
+func (p *virtualPort) open(e delivery.Endpoint) {
 	p.Endpoint, p.latency = e, virtualLatency
 	p.arrivals = make(chan virtualMessage, 4096)
 	p.ctx, p.stop = context.WithCancel(context.Background())
@@ -168,7 +168,7 @@ type virtualGossip struct {
 
 func virtualGossipOf(n *Node) *virtualGossip { return n.network.memberlist.(*virtualGossip) }
 
-func openVirtualGossip(e Endpoint, o MemberlistOptions) (_ Memberlist, err error) {
+func openVirtualGossip(e delivery.Endpoint, o delivery.MemberlistOptions) (_ delivery.Memberlist, err error) {
 	g := &virtualGossip{seeds: o.Join, keys: o.Keys, peers: map[*virtualGossip]delivery.Peer{}}
 	virtualNet.Lock()
 	defer virtualNet.Unlock()
@@ -490,7 +490,7 @@ type virtualNATS struct {
 	unicasts    int // This many messages were addressed to this client alone.
 }
 
-func openVirtualNATS(e Endpoint, url string, _ *NATS) (NATSClient, error) {
+func openVirtualNATS(e delivery.Endpoint, url string, _ *NATS) (delivery.NATSClient, error) {
 	c := &virtualNATS{url: url}
 	c.open(e)
 	c.connect()

@@ -22,6 +22,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/guard"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/storetest"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -69,7 +70,7 @@ func newGuard(t *testing.T, node guard.Node, cfg guard.Config) *guard.Guard {
 
 // drivers start real members whose disks store nothing. Package auto has the tests of a restart.
 var drivers = cluster.Drivers{
-	OpenDisk: func(cfg cluster.Config, _ cluster.StoreKeys, _ *slog.Logger) (cluster.Disk, error) {
+	OpenDisk: func(cfg cluster.Config, _ durable.StoreKeys, _ *slog.Logger) (durable.Disk, error) {
 		return storetest.OpenBlankDisk(cfg.DataDir)
 	},
 }

@@ -7,13 +7,14 @@ import (
 	"rescind/cluster"
 	"rescind/cluster/transports"
 	"rescind/internal/network/natsconn"
+	"rescind/internal/storage/durable"
 	"rescind/internal/storage/onetime"
 )
 
-// buckets is a store of one-time tokens as an cluster.Buckets.
+// buckets is a store of one-time tokens as a durable.Buckets.
 type buckets struct{ *onetime.Store }
 
-func (d jetStream) openBuckets(cfg cluster.Config, o cluster.BucketOptions) (cluster.Buckets, error) {
+func (d jetStream) openBuckets(cfg cluster.Config, o durable.BucketOptions) (durable.Buckets, error) {
 	c := cfg.OneTime
 	domain := c.Domain
 	if domain == "" && cfg.SharedLog != nil {

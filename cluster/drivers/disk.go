@@ -7,9 +7,10 @@ import (
 
 	"rescind/cluster"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/durable"
 )
 
-func openDisk(cfg cluster.Config, k cluster.StoreKeys, log *slog.Logger) (cluster.Disk, error) {
+func openDisk(cfg cluster.Config, k durable.StoreKeys, log *slog.Logger) (durable.Disk, error) {
 	store, err := diskstore.Open(cfg.DataDir, diskstore.Options{
 		KeyCheck: k.Check, LegacyKeyCheck: k.LegacyCheck, Logger: log,
 	})

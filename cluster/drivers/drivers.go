@@ -1,4 +1,4 @@
-// Package drivers connects the engine to the stores that need Pebble or JetStream, and to the transports.
+// Package drivers connects a member to the stores that need Pebble or JetStream, and to the transports.
 package drivers
 
 import (

@@ -8,8 +8,9 @@ import (
 
 	"rescind/cluster"
 	"rescind/internal/storage/durable"
+	"rescind/internal/storage/durable"
 )
 
-func openDisk(cluster.Config, cluster.StoreKeys, *slog.Logger) (cluster.Disk, error) {
+func openDisk(cluster.Config, durable.StoreKeys, *slog.Logger) (durable.Disk, error) {
 	return nil, fmt.Errorf("%w, or keep the revocations in memory, a database or JetStream", durable.ErrNoDisk)
 }

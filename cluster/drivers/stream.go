@@ -9,15 +9,16 @@ import (
 	"rescind/cluster/transports"
 	"rescind/internal/network/natsconn"
 	"rescind/internal/replica"
+	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sharedlog"
 )
 
-// stream is a shared log as an cluster.Stream.
+// stream is a shared log as a durable.Stream.
 type stream struct{ *sharedlog.Log }
 
 func (d jetStream) openStream(
-	cfg cluster.Config, natsURL string, k cluster.StoreKeys, log *slog.Logger,
-) (cluster.Stream, error) {
+	cfg cluster.Config, natsURL string, k durable.StoreKeys, log *slog.Logger,
+) (durable.Stream, error) {
 	c := cfg.SharedLog
 	shared, err := sharedlog.Open(sharedlog.Config{
 		Cluster: cfg.Cluster, URL: natsURL, Login: transports.NATSLogin(cfg.NATS, d.template),
@@ -32,18 +33,18 @@ func (d jetStream) openStream(
 	return stream{Log: shared}, nil
 }
 
-func (stream) OutageKind(outage error) cluster.ReasonKind {
+func (stream) OutageKind(outage error) durable.OutageKind {
 	is := func(errs ...error) bool {
 		return slices.ContainsFunc(errs, func(err error) bool { return errors.Is(outage, err) })
 	}
 	switch {
 	case is(sharedlog.ErrFull):
-		return cluster.ReasonStoreFull
+		return durable.OutageFull
 	case is(sharedlog.ErrReplaced, sharedlog.ErrLost):
-		return cluster.ReasonStoreLost
+		return durable.OutageLost
 	case is(sharedlog.ErrDenied, sharedlog.ErrRefused, sharedlog.ErrTooOld, sharedlog.ErrOff, sharedlog.ErrQuota,
 		sharedlog.ErrWrongStream, sharedlog.ErrMayNotSync):
-		return cluster.ReasonStoreUnfit
+		return durable.OutageUnfit
 	}
-	return cluster.ReasonStoreAway
+	return durable.OutageAway
 }

@@ -1,4 +1,4 @@
-// Package transports connects the engine to memberlist and NATS.
+// Package transports connects a member to memberlist and NATS.
 package transports
 
 import (
@@ -6,6 +6,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/natsconn"
 )
 
@@ -18,7 +19,7 @@ func Drivers(template *nats.Conn) cluster.Drivers {
 
 type natsDriver struct{ template *nats.Conn }
 
-func openMemberlist(e cluster.Endpoint, o cluster.MemberlistOptions) (cluster.Memberlist, error) {
+func openMemberlist(e delivery.Endpoint, o delivery.MemberlistOptions) (delivery.Memberlist, error) {
 	memberlist, err := transport.NewMemberlist(transport.MemberlistConfig{
 		Cluster: e.Cluster, Name: e.Name, Node: e.Node, Handler: e.Handler, OnChange: e.OnChange, Logger: e.Logger,
 		Bind: o.Bind, Advertise: o.Advertise, Join: o.Join, Regional: o.Regional, MaxStreamBytes: o.MaxStreamBytes,
@@ -30,7 +31,7 @@ func openMemberlist(e cluster.Endpoint, o cluster.MemberlistOptions) (cluster.Me
 	return memberlist, nil
 }
 
-func (d natsDriver) openNATS(e cluster.Endpoint, url string, c *cluster.NATS) (cluster.NATSClient, error) {
+func (d natsDriver) openNATS(e delivery.Endpoint, url string, c *cluster.NATS) (delivery.NATSClient, error) {
 	client, err := transport.NewNATS(transport.NATSConfig{
 		Cluster: e.Cluster, Name: e.Name, Node: e.Node, Handler: e.Handler, OnChange: e.OnChange, Logger: e.Logger,
 		Group: e.NATSGroup, URL: url, Login: NATSLogin(c, d.template), MaxPending: c.MaxPending,

@@ -13,6 +13,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/followguard"
 	"rescind/guard/guardmetrics"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
@@ -75,7 +76,7 @@ func wantNoGuarantee(t *testing.T, g *guard.Guard, others ...string) {
 
 func TestFollowerOfAMemberWithADisk(t *testing.T) {
 	drivers := cluster.Drivers{
-		OpenDisk: func(cfg cluster.Config, _ cluster.StoreKeys, _ *slog.Logger) (cluster.Disk, error) {
+		OpenDisk: func(cfg cluster.Config, _ durable.StoreKeys, _ *slog.Logger) (durable.Disk, error) {
 			return storetest.OpenBlankDisk(cfg.DataDir)
 		},
 	}

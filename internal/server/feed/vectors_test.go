@@ -19,6 +19,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/follow/stream"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/storetest"
 	"rescind/token"
 )
@@ -154,7 +155,7 @@ func TestTokenVectors(t *testing.T) {
 
 // drivers start real members whose disks store nothing. A member in memory has no feed.
 var drivers = cluster.Drivers{
-	OpenDisk: func(cfg cluster.Config, _ cluster.StoreKeys, _ *slog.Logger) (cluster.Disk, error) {
+	OpenDisk: func(cfg cluster.Config, _ durable.StoreKeys, _ *slog.Logger) (durable.Disk, error) {
 		return storetest.OpenBlankDisk(cfg.DataDir)
 	},
 }
