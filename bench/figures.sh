@@ -14,9 +14,9 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 work=$root/bench/out/figures
 saved=$root/docs/figures
 
-# Each line names a file in docs/figures, and the command that makes it. The most important runs come first, beginning
-# with the README's. A p99 needs 2,000 logouts.
-no_failures="--lossy 0 --kill=false --records 0"
+# Each line names a file in docs/figures, and the command of bench/lab that makes it; only propagation is bench's own.
+# The most important runs come first, beginning with the README's. A p99 needs 2,000 logouts.
+no_failures="--lossy 0 --kill=false"
 five="--replicas 5 --rate 50 --next 50 $no_failures"
 beside_redis="$five --systems gossip,redis,database --database next --rounds 5 --duration 1s --idle 1s"
 other_stores="$five --systems nats,mariadb,database --database logout --rounds 1 --duration 3s --idle 1s"
@@ -35,7 +35,7 @@ contention.json         contention
 replicas-20.json        replicas --replicas 20 --systems gossip,nats,both,redis --rate 100 --rounds 5 --idle 1s \
                           --next 0 $no_failures
 size.json               size
-verify.json             verify --quick --active 0
+verify.json             verify --quick
 replicas-large-100.json replicas --systems database --database large --next 2000 --fleet 100
 replicas-idle.json      replicas --systems database --database idle
 contention-mysql.json   contention --servers mysql
@@ -43,7 +43,7 @@ sessions.json           sessions --rounds 15
 replicas-database.json  replicas --systems database --database start,refresh
 services.json           services
 check.json              check --rounds 5 --slice 150ms
-burst.json              burst --rounds 1 --baseline=
+burst.json              burst --rounds 1
 fleet.json              fleet --rounds 2
 durable.json            durable --quick
 start.json              start --rounds 2
@@ -54,24 +54,26 @@ build() {
   mkdir -p "$work"
   cd "$root"
   go build -buildvcs=auto -o "$work/bench" ./bench # A run records the commit.
+  go build -buildvcs=auto -o "$work/lab" ./bench/lab
   go build -o "$work/rescind" ./cmd/node
-  "$work/bench" size >/dev/null # This fills the build cache for the measured run.
+  "$work/lab" size >/dev/null # This fills the build cache for the measured run.
 }
 
 # take makes one run and saves it. It fails if the run fails, or if the machine was busy.
 take() { # FILE COMMAND...
-  local file=$1 name=${1%.*} mysql=
+  local file=$1 name=${1%.*} mysql= program=./lab
   shift
+  if [[ $1 == propagation ]]; then program=./bench; fi
   if [[ $name == *-mysql ]]; then mysql=${SQLTEST_MYSQL:-}; fi # In other runs, MySQL would replace MariaDB.
 
-  SQLTEST_MYSQL=$mysql ./bench "$@" --json "$name.json" </dev/null >"$name.log" 2>&1 &&
-    ./bench publish "$name.json" "$saved/$file" 2>>"$name.log" &&
+  SQLTEST_MYSQL=$mysql $program "$@" --json "$name.json" </dev/null >"$name.log" 2>&1 &&
+    ./lab publish "$name.json" "$saved/$file" 2>>"$name.log" &&
     touch "$name.saved"
 }
 
 measure() { # [NAME...]
   local file command name began failed=0
-  [[ -x $work/bench ]] || { echo "run 'bench/figures.sh build' first" >&2; return 2; }
+  [[ -x $work/lab ]] || { echo "run 'bench/figures.sh build' first" >&2; return 2; }
   for name; do
     grep -q "^$name\." <<<"$runs" || { echo "there is no run $name; this script lists them" >&2; return 2; }
   done

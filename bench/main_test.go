@@ -10,13 +10,13 @@ import (
 // TestEveryCommandHasTheCommonFlags: --json and --out, and no argument that is
 // not a flag goes unnoticed.
 func TestEveryCommandHasTheCommonFlags(t *testing.T) {
-	for _, c := range commands() {
-		if c.about == "" || c.name == "diff" || c.name == "page" || c.name == "publish" {
+	for _, c := range program.Commands {
+		if c.About == "" {
 			continue
 		}
-		err := c.run(t.Context(), []string{"--json", "x", "--out", "y", "stray"}, report.New(c.name))
+		err := c.Run(t.Context(), []string{"--json", "x", "--out", "y", "stray"}, report.New(c.Name))
 		if err == nil || !strings.Contains(err.Error(), "unexpected argument") {
-			t.Errorf("bench %s: a stray argument is answered with %v", c.name, err)
+			t.Errorf("%s: a stray argument is answered with %v", c.Name, err)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"rescind/bench/internal/cli"
 	"rescind/bench/internal/report"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/releases"
@@ -67,9 +68,10 @@ func TestWriteReleasedList(t *testing.T) {
 func TestReleasedCommandsAndFlagsStillExist(t *testing.T) {
 	for _, name := range releases.Names(t, releasedNames) {
 		commandName, flagName, isFlag := strings.Cut(name, " ")
-		c, exists := find([]string{commandName})
+		i := slices.IndexFunc(program.Commands, func(c cli.Command) bool { return c.Name == commandName })
+		exists := i >= 0
 		if exists && isFlag {
-			exists = slices.Contains(flagsIn(helpOf(t, c)), flagName)
+			exists = slices.Contains(flagsIn(helpOf(t, program.Commands[i])), flagName)
 		}
 		if !exists {
 			t.Errorf("bench %s is gone; keep it, or give an upgrade step and delete its line in %s", name, releasedNames)
@@ -78,7 +80,7 @@ func TestReleasedCommandsAndFlagsStillExist(t *testing.T) {
 }
 
 // helpOf returns what a command prints for -h. It replaces os.Stderr, so the test must not be parallel.
-func helpOf(t *testing.T, c command) string {
+func helpOf(t *testing.T, c cli.Command) string {
 	file, err := os.Create(filepath.Join(t.TempDir(), "help"))
 	if err != nil {
 		t.Fatal(err)
@@ -87,6 +89,6 @@ func helpOf(t *testing.T, c command) string {
 	defer func(original *os.File) { os.Stderr = original }(os.Stderr)
 	os.Stderr = file
 
-	_ = c.run(t.Context(), []string{"-h"}, report.New(c.name)) // The error only says that it has printed the help.
+	_ = c.Run(t.Context(), []string{"-h"}, report.New(c.Name)) // The error only says that it has printed the help.
 	return fixtures.ReadText(t, file.Name())
 }

@@ -10,7 +10,7 @@ import (
 	"rescind"
 )
 
-// BenchmarkRevoke is for profiles of a node with 64 writers. bench durable sets them beside the bare disk.
+// BenchmarkRevoke is for profiles of a node with 64 writers.
 func BenchmarkRevoke(b *testing.B) {
 	n, err := testOpen(b.Context(), Config{DataDir: b.TempDir(), Logger: quiet, MaxRevocations: 1 << 30})
 	if err != nil {

@@ -462,7 +462,7 @@ func foreign(scope rescind.Scope) rescind.Key {
 }
 
 // BenchmarkRevoked checks tokens that nobody has revoked against a set that
-// fits the processor's cache: what the instructions cost. bench check measures
+// fits the processor's cache: what the instructions cost. bench/lab check measures
 // sets of real size, beside what one would use instead.
 func BenchmarkRevoked(b *testing.B) {
 	s, all := newSet(0), newSet(0)

@@ -22,8 +22,7 @@
 #   docker network disconnect regions_wan "$(dc ps -q nats-b)"
 #   docker network connect --alias nats-b regions_wan "$(dc ps -q nats-b)"
 #
-# Delay the link by 80 ms, as root, on a kernel that has netem ("go run ./bench
-# regions" measures a delayed link without it):
+# Delay the link by 80 ms, as root, on a kernel that has netem:
 #
 #   for s in nats-a nats-b; do
 #     pid=$(docker inspect -f '{{.State.Pid}}' "$(dc ps -q $s)")

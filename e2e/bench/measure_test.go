@@ -77,10 +77,14 @@ const (
 	pageFile    = "report.html"
 )
 
-// benchCommand returns a command of bench that writes its files to dir.
+// benchCommand returns a command of bench or of its lab that writes its files to dir.
 func benchCommand(t *testing.T, dir string, args ...string) *exec.Cmd {
 	files := []string{"--json", filepath.Join(dir, figuresFile), "--out", filepath.Join(dir, pageFile)}
-	cmd := exec.Command(launch.Build(t, "bench", "rescind/bench"), slices.Concat(args, files)...)
+	name, pkg := "lab", "rescind/bench/lab"
+	if args[0] == "propagation" || args[0] == "load" {
+		name, pkg = "bench", "rescind/bench"
+	}
+	cmd := exec.Command(launch.Build(t, name, pkg), slices.Concat(args, files)...)
 	cmd.Dir = "../.." // Users run bench at the top of the repository, and some commands build programs there.
 	return cmd
 }

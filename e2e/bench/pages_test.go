@@ -19,11 +19,6 @@ func TestCommandsFillTheirPages(t *testing.T) {
 		zero    []string
 		rounds  []string
 	}{
-		{
-			[]string{"memory", "--entries", "1000", "--curve", "1000"},
-			[]string{"memory.1000.bytes_per_entry", "memory.1000.gc_ms", "memory.curve.1000.rescind.bytes_per_entry",
-				"memory.curve.1000.map.bytes_per_entry"}, nil, nil,
-		},
 		{ // without Redis, which may not be installed
 			[]string{"fleet", "--systems", "rescind,nats", "--nodes", "3", "--rates", "100", "--duration", "100ms",
 				"--rounds", "1", "--loss=false"},
@@ -34,9 +29,9 @@ func TestCommandsFillTheirPages(t *testing.T) {
 		},
 		{ // without Redis, which may not be installed
 			[]string{"replicas", "--systems", "both", "--replicas", "3", "--duration", "200ms", "--idle", "50ms",
-				"--rounds", "1", "--records", "100", "--joining", "2", "--next", "2", "--lossy", "20"},
+				"--rounds", "1", "--next", "2", "--lossy", "20"},
 			[]string{"replicas.n3.both.p50_ms", "replicas.n3.both.acknowledged_ms", "replicas.kill.both.calls",
-				"replicas.join.both.one_s", "replicas.join.both.many_s", "replicas.next.both.busy.requests"},
+				"replicas.next.both.busy.requests"},
 			[]string{"replicas.lost"}, []string{"replicas.n3.both.p50_ms"},
 		},
 		{
@@ -49,36 +44,26 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			[]string{"window.both.n2.p50_ms"},
 		},
 		{
-			[]string{"simulate", "--seeds", "1", "--nodes", "10,100", "--real", "0", "--followers", "3",
-				"--revocations", "10"}, []string{"sim.seeds", "sim.followers.leaf.window.p50_ms",
-				"scale.both.n100.loss1.model.p99_ms", "scale.nats.n10.loss0.model.last.p99_ms"},
-			[]string{"sim.violations"}, nil,
-		},
-		{
-			[]string{"followers", "--followers", "3", "--rate", "100", "--duration", "100ms", "--records", "100",
-				"--rounds", "1", "--large", "0", "--herd", "2", "--delay", "5ms", "--idle", "0"},
-			[]string{"followers.region.p50_ms", "followers.spread.p50_ms", "followers.join.ratio.tcp"},
-			[]string{"followers.lost", "followers.understated"}, nil,
-		},
-		{
-			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10", "--active", "50"},
+			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10"},
 			[]string{"check.http.ratio.empty", "check.grpc.allocs", "verify.cached.es256.ratio.golang_jwt",
-				"verify.first.hs256.ns", "verify.active.50.ratio.golang_jwt"}, nil,
+				"verify.first.hs256.ns"}, nil,
 			[]string{"verify.first.hs256.ns"},
 		},
 		{
 			args:    []string{"start", "--records", "100", "--rounds", "1"},
-			figures: []string{"start.disk.100.s", "join.100.s", "join.follower.100.ratio.merge"},
+			figures: []string{"start.disk.100.s", "join.100.s", "join.follower.100.s"},
 		},
 		{
-			args: []string{"durable", "--writers", "2", "--duration", "10ms", "--rounds", "1"},
+			args:    []string{"durable", "--writers", "2", "--duration", "10ms", "--rounds", "1"},
+			figures: []string{"durable.disk.per_second", "durable.shared.per_second"},
+		},
+		{
+			args: []string{"check", "--quick", "--rounds", "1", "--slice", "1ms"},
 			figures: []string{
-				"durable.disk.ratio.raw", "durable.disk.ratio.same_batch", "durable.shared.ratio.jetstream",
+				"check.curve.1000000.rescind.ns", "check.curve.1000000.rescind.bytes_per_entry",
+				"check.curve.1000000.bloom_rwmutex_map.ns",
 			},
-		},
-		{
-			args:    []string{"growth", "--nodes", "", "--entries", "100", "--duration", "10ms", "--rounds", "1"},
-			figures: []string{"growth.check.snapshot.p999_ns", "growth.check.comparison.per_second"},
+			zero: []string{"check.false_negatives"},
 		},
 	} {
 		check := func(t *testing.T) {
@@ -104,7 +89,7 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			if !slices.ContainsFunc(r.Blocks, func(b block) bool { return b.Table != nil }) {
 				t.Error("the page has no table")
 			}
-			wantPlot := slices.Contains([]string{"propagation", "simulate", "replicas"}, c.args[0])
+			wantPlot := c.args[0] == "propagation"
 			if wantPlot && !strings.Contains(r.page, "<svg") {
 				t.Error("the page has no plot")
 			}
@@ -114,6 +99,14 @@ func TestCommandsFillTheirPages(t *testing.T) {
 		} else {
 			t.Run(c.args[0], check)
 		}
+	}
+}
+
+func TestSimulate(t *testing.T) {
+	t.Parallel()
+	r := measure(t, "simulate", "--seeds", "1")
+	if violations, isCounted := r.Figures["sim.violations"]; !isCounted || violations != 0 {
+		t.Errorf("the figures are %v", r.Figures)
 	}
 }
 
@@ -127,10 +120,10 @@ func TestReplicasWithADatabase(t *testing.T) {
 	var runs sync.WaitGroup // Each run mostly waits for a new database.
 	defer runs.Wait()
 	for line, figures := range map[string][]string{
-		"compare --rounds 1 --slice 1ms --database-only": {"check.sql.ratio.memory", "request.blacklist.ratio.memory"},
+		"compare --rounds 1 --slice 1ms --database-only": {"request.sql.ratio.memory", "request.blacklist.ratio.memory"},
 
 		replicas + "next":       {"next.sql_off.busy.requests", "next.blacklist.idle.requests"},
-		replicas + "logout":     {"logout.sql.ratio.sum"},
+		replicas + "logout":     {"logout.sql.p50_ms"},
 		replicas + "idle,start": {"idle.100.rows", "start.100.s"},
 		replicas + "refresh":    {"refresh.rows.ratio.list", "refresh.blacklist.mb"},
 	} {
@@ -145,22 +138,6 @@ func TestReplicasWithADatabase(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-func TestImports(t *testing.T) {
-	if _, err := exec.LookPath("postgres"); err != nil {
-		t.Skip("PostgreSQL's server is not installed")
-	}
-	t.Parallel()
-	r := measure(t, strings.Fields("imports --records 20 --tokens 10 --logouts 3 --rounds 1 --slice 1ms")...)
-	for _, name := range []string{
-		"imports.sqlguard.ratio.check_ns", "imports.sqlguard.ratio.ready_ms", "imports.gossipguard.ratio.check_ns",
-		"imports.logout.nats.ratio",
-	} {
-		if r.Figures[name] <= 0 {
-			t.Errorf("%s is missing from %v", name, r.Figures)
-		}
 	}
 }
 
@@ -186,20 +163,14 @@ func TestSessions(t *testing.T) {
 	for _, server := range []string{"postgres", "mariadb"} {
 		t.Run(server, func(t *testing.T) {
 			t.Parallel()
-			const line = "sessions --rounds 1 --calls 10 --small 100 --large 1000 --idle 10 --server "
+			const line = "sessions --rounds 1 --calls 10 --rows 100 --server "
 			r := measure(t, strings.Fields(line+server)...)
 
 			prefix := "sessions." + server + "."
-			for _, name := range []string{
-				"request.ratio.own", "request.ratio.table", "login.ratio.table", "refresh.ratio.table",
-				"list.ratio.small", "refresh.ratio.small", "login.rescind.allocations",
-			} {
+			for _, name := range []string{"request.ratio.table", "login.rescind.ns", "refresh.table.ns", "list.rescind.ns"} {
 				if r.Figures[prefix+name] <= 0 {
 					t.Errorf("%s is missing from %v", name, r.Figures)
 				}
-			}
-			if _, isMeasured := r.Figures[prefix+"idle.bytes"]; !isMeasured {
-				t.Errorf("the memory of idle sessions is missing from %v", r.Figures)
 			}
 		})
 	}

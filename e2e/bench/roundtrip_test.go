@@ -71,14 +71,12 @@ func TestNoReplicaBeatsTheNetwork(t *testing.T) {
 		"gossip": {"--next 0 --systems gossip", limits{
 			"replicas.n4.gossip.soonest_ms": 0.5, "replicas.n4.gossip.p50_ms": 0.5, "replicas.n4.gossip.acknowledged_ms": 1,
 		}},
-		"NATS and bare UDP": {"--next 0 --systems nats,floor", limits{
+		"NATS": {"--next 0 --systems nats", limits{
 			"replicas.n4.nats.soonest_ms": 1, "replicas.n4.nats.acknowledged_ms": 2,
-			"replicas.n4.floor.soonest_ms": 0.5, "replicas.n4.floor.acknowledged_ms": 1,
 		}},
-		"Redis": {"--next 1 --systems redis,redis_replicated", limits{
+		"Redis": {"--next 1 --systems redis", limits{
 			"replicas.n4.redis.soonest_ms": 1, "replicas.n4.redis.acknowledged_ms": 1,
-			"replicas.n4.redis_replicated.acknowledged_ms": 2,
-			"replicas.next.redis.idle.request_ms":          1, "replicas.next.redis_cached.idle.acknowledged_ms": 1,
+			"replicas.next.redis.idle.request_ms": 1, "replicas.next.redis_cached.idle.acknowledged_ms": 1,
 		}},
 
 		// A logout appends to the log, and then reads which replicas there are. Gossip alone takes one round trip.
@@ -99,9 +97,9 @@ func TestNoReplicaBeatsTheNetwork(t *testing.T) {
 
 func TestTrialsThatCannotBeDelayedAreLeftOut(t *testing.T) {
 	t.Parallel()
-	r := measure(t, strings.Fields("replicas --round-trip 1ms --systems gossip,database --rounds 0 --next 0 --records 0 "+
-		"--kill=false --database fleet,kill,large,refresh")...)
-	want := []string{"packet loss", "--database fleet", "--database kill", "--database large", "--database refresh"}
+	r := measure(t, strings.Fields("replicas --round-trip 1ms --systems gossip,database --rounds 0 --next 0 "+
+		"--kill=false --database large,refresh")...)
+	want := []string{"packet loss", "--database large", "--database refresh"}
 	if strings.Contains(r.output, " is not installed") {
 		want = want[:1]
 	}

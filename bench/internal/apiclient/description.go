@@ -113,7 +113,8 @@ func (d *Description) Flags(fs *flag.FlagSet) {
 	fs.StringVar(&d.Check, "check", d.Check,
 		apiOnly+"a `route` that needs the token: 2xx accepts it, and 401 or 403 refuses it")
 	fs.StringVar(&d.Accept, "accept", "",
-		apiOnly+"a `text` that --check returns only to a logged-in user; 2xx without it, 3xx and 400 then refuse too")
+		apiOnly+"a `text` that --check returns only to a logged-in user. A 2xx answer without this text, a 3xx or "+
+			"a 400 then counts as a refusal")
 	fs.StringVar(&d.Logout, "logout", d.Logout, apiOnly+"the `route` that logs the token out")
 	fs.Func("header", apiOnly+"a header for every request, as `'Name: value'`; may be repeated", appendTo(&d.Headers))
 }

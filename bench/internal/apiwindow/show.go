@@ -72,11 +72,9 @@ func (t *Thief) showFigures(r *report.Result, trials Trials) {
 		"api.never":       float64(windows.Lost),
 	} {
 		r.Set(figure, value)
-		r.Better[figure] = report.Lower
 	}
 	if t.client.HasRefresh() {
 		r.Set("api.renewed", float64(trials.count(Trial.isRenewed)))
-		r.Better["api.renewed"] = report.Lower
 	}
 
 	r.Table(t.table(windows, trials))

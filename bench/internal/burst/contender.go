@@ -23,12 +23,11 @@ var (
 	errBusy    = errors.New("the replica answers 503")
 )
 
-// contender is one release with one kind of pool. It has a database of its own.
+// contender is two replicas with one kind of pool. It has a database of its own.
 type contender struct {
-	key, name  string // These name the contender in figures and in tables.
-	program    string
-	pool       pool
-	isBaseline bool
+	key, name string // These name the contender in figures and in tables.
+	program   string
+	pool      pool
 
 	// The bursts go to the replica loaded.
 	loaded, quiet replica

@@ -1,6 +1,6 @@
 package burst
 
-// Every refresh here is the first of its session, so every release rotates the token.
+// Every refresh here is the first of its session, so it rotates the token.
 
 import (
 	"cmp"
@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rescind/bench/internal/measure"
-	"rescind/bench/internal/report"
 	"rescind/guard/sessions"
 )
 
@@ -24,35 +23,6 @@ const (
 	retryAfter = time.Second
 	maxRetries = 60
 )
-
-// timeSingleCalls times one login and one refresh at a time. The contenders take turns after each pair.
-func (b *benchmark) timeSingleCalls(ctx context.Context) error {
-	times := map[string][]float64{}
-	note := func(figure string, began time.Time) {
-		times[figure] = append(times[figure], millisSince(began))
-	}
-	for range b.calls {
-		for _, c := range b.contenders {
-			began := time.Now()
-			tokens, err := c.loaded.login(ctx)
-			if err != nil {
-				return err
-			}
-			note(c.figure("login_ms"), began)
-
-			began = time.Now()
-			if err := c.loaded.refresh(ctx, tokens); err != nil {
-				return err
-			}
-			note(c.figure("refresh_ms"), began)
-		}
-	}
-
-	for figure, values := range times {
-		b.r.Sample(figure, report.Median(values))
-	}
-	return nil
-}
 
 // timeBurst spreads a refresh of each client evenly over the given time, and records when the last has succeeded.
 func (b *benchmark) timeBurst(ctx context.Context, c *contender, name string, within time.Duration) error {

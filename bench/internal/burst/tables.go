@@ -10,8 +10,6 @@ func (b *benchmark) showTimes() {
 	columns := []report.Label{
 		{fmt.Sprint("a burst within ", b.within), "spread_ms"},
 		{"a burst at once", "once_ms"},
-		{"a login", "login_ms"},
-		{"a refresh", "refresh_ms"},
 	}
 	times := report.Grid{
 		Title:   "Time in ms",
@@ -24,27 +22,9 @@ func (b *benchmark) showTimes() {
 		times.Row(c.name, c.key)
 	}
 	b.r.Grid(times)
-	if b.baseline == "" {
-		return
-	}
-
-	ratios := report.Grid{
-		Title:   "Times as long as in " + b.baseline + ", with the same connections for sessions",
-		Prefix:  "burst.*.ratio.",
-		Columns: columns,
-	}
-	for _, p := range pools {
-		prefix := "burst." + p.key
-		for _, column := range columns {
-			name := column[1]
-			b.r.Ratio(prefix+".ratio."+name, prefix+".current."+name, prefix+".baseline."+name, report.Lower)
-		}
-		ratios.Row(p.name, p.key)
-	}
-	b.r.Grid(ratios)
 }
 
-// showCounts returns an error if this source tree has accepted a logged-out token.
+// showCounts returns an error if a replica has accepted a logged-out token.
 func (b *benchmark) showCounts() (broken error) {
 	counts := report.Grid{
 		Title:  "During all bursts",
@@ -65,7 +45,7 @@ func (b *benchmark) showCounts() (broken error) {
 		b.r.Set(c.figure("busy_refreshes"), float64(c.busyRefreshes.Load()))
 		counts.Row(c.name, c.key)
 
-		if leaked > 0 && !c.isBaseline {
+		if leaked > 0 {
 			broken = fmt.Errorf("%d logged-out tokens have passed with the %s", leaked, c.name)
 		}
 	}

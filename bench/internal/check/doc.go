@@ -1,7 +1,7 @@
 // Package check measures what it costs to check a token, beside the alternatives.
 //
-//   - bench check ([RunCheck]) times lookups in the revocation set, in Bloom filters and in maps.
-//   - bench memory ([RunMemory]) measures the heap that the same sets take.
-//   - bench verify ([RunVerify]) times token verification beside golang-jwt, and /v1/check and ext_authz beside empty
-//     HTTP and gRPC handlers.
+//   - [RunCheck] times look-ups in the revocation set, and measures its heap.
+//   - [RunVerify] times token verification beside golang-jwt, and /v1/check and ext_authz beside empty HTTP and gRPC
+//     handlers.
+//   - [ActiveCurve] times the check of a known token, by the number of active tokens.
 package check

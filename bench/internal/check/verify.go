@@ -20,13 +20,12 @@ import (
 	"rescind/token"
 )
 
-// verifyBench is one run of bench verify.
+// verifyBench is one run of lab verify.
 type verifyBench struct {
 	rounds  int
 	tokens  int // different tokens; each is verified once per round as first-seen
 	repeats int // how often each of them is verified per round as cached
 	revoked int // revocations in the set that each verification checks
-	active  int // the largest number of active tokens in the curve
 }
 
 // RunVerify compares the Verifier with golang-jwt alone: one fixed key, claims
@@ -40,11 +39,7 @@ func RunVerify(ctx context.Context, args []string, r *report.Result) error {
 	fs.IntVar(&s.tokens, "tokens", 500, "different tokens")
 	fs.IntVar(&s.repeats, "repeats", 400, "how often each token is repeated in a round")
 	fs.IntVar(&s.revoked, "revoked", 100_000, "live revocations in the set that each verification checks")
-	ActiveFlag(fs, &s.active)
-	r.Quick(fs, "five short rounds", func() {
-		s.rounds, s.tokens, s.repeats = 5, 150, 150
-		s.active = QuickActiveTokens
-	})
+	r.Quick(fs, "five short rounds", func() { s.rounds, s.tokens, s.repeats = 5, 150, 150 })
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
@@ -52,10 +47,6 @@ func RunVerify(ctx context.Context, args []string, r *report.Result) error {
 		return errors.New("use at least 1 round, 1 token and 1 repeat")
 	}
 	r.Title = "Verifying a token"
-	curve := ActiveCurve{Tokens: s.active, Rounds: s.rounds, Revoked: s.revoked}
-	if err := curve.Run(ctx, r); err != nil {
-		return err
-	}
 	if err := s.verifiers(ctx, r); err != nil {
 		return err
 	}
@@ -139,7 +130,6 @@ func (s verifyBench) round(
 	slower, faster := "verify.first."+alg+".ratio.golang_jwt", "verify.cached."+alg+".ratio.golang_jwt"
 	r.Sample(slower, first.sample(r, "verify.first."+alg)/theirs)
 	r.Sample(faster, theirs/cached.sample(r, "verify.cached."+alg))
-	r.Better[slower], r.Better[faster] = report.Lower, report.Higher
 	return nil
 }
 

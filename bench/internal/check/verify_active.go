@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -23,20 +22,11 @@ const (
 	alternativeDraws = 1000
 )
 
-// ActiveCurve measures a check with default settings as the number of active ES256 tokens grows. It is the first table
-// of both bench verify and bench compare, and its figures have the same names in both.
+// ActiveCurve measures a check with default settings as the number of active ES256 tokens grows.
 type ActiveCurve struct {
 	Tokens  int // the largest number of active tokens; 0 skips the curve
 	Rounds  int
 	Revoked int // live revocations
-}
-
-// QuickActiveTokens is the value of --active under --quick.
-const QuickActiveTokens = 20_000
-
-// ActiveFlag adds --active, the value of ActiveCurve.Tokens, to a command's flags.
-func ActiveFlag(fs *flag.FlagSet, tokens *int) {
-	fs.IntVar(tokens, "active", 1_000_000, "the most active tokens to measure; 0 skips that table")
 }
 
 // Run adds the curve's table and its highlight to r.
@@ -99,7 +89,6 @@ func (c ActiveCurve) point(
 	}
 	name := fmt.Sprint("verify.active.", len(tokens))
 	r.Sample(name+".mb", float64(measure.LiveHeap()-before)/1e6)
-	r.Better[name+".ratio.golang_jwt"] = report.Higher
 	for range c.Rounds {
 		ours, theirs := costOf(v), costOfGolangJWT(signer)
 		if err := theirs.add(draw(tokens, alternativeDraws), 1); err != nil {

@@ -89,7 +89,6 @@ func sampleServers(r *report.Result, name string, tokens []string, ours, empty c
 		return err
 	}
 	r.Sample(name+".ratio.empty", a.sample(r, name)/b.sample(r, name+".empty"))
-	r.Better[name+".ratio.empty"] = report.Lower
 	return nil
 }
 

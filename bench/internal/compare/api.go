@@ -5,7 +5,6 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/bench/internal/check"
 	"rescind/bench/internal/fixture"
 )
 
@@ -15,8 +14,7 @@ type api struct {
 	// check judges a token as for a request: form, signature, claims and revocation.
 	check question
 
-	// revoked checks only the revocation of a verified token. It is nil if a contender has no such separate step, or if
-	// the step is measured with another contender.
+	// revoked checks only the revocation of a verified token. It is nil if a contender has no such separate step.
 	revoked question
 
 	// revoke logs a token out. It returns once the contender has acknowledged the logout.
@@ -55,26 +53,3 @@ type noDenylist struct{}
 
 func (noDenylist) revoked(context.Context, string) (bool, error) { return false, nil }
 func (noDenylist) revoke(context.Context, string) error          { return nil }
-
-// localDenylist is a set in the memory of one process.
-type localDenylist struct {
-	add   func(id string)
-	found func(id string) bool
-}
-
-func (r localDenylist) revoked(_ context.Context, id string) (bool, error) { return r.found(id), nil }
-
-func (r localDenylist) revoke(_ context.Context, id string) error {
-	r.add(id)
-	return nil
-}
-
-func newBloomMapDenylist(n int) localDenylist {
-	m := check.NewBloomMap(n)
-	return localDenylist{m.Add, m.Revoked}
-}
-
-func newSyncMapDenylist(int) localDenylist {
-	m := new(check.SyncMap)
-	return localDenylist{m.Add, func(id string) bool { _, ok := m.Load(id); return ok }}
-}

@@ -22,11 +22,11 @@ func signerOfApp(t *testing.T) *fixture.Signer {
 }
 
 func TestRequestsThatPassAfterALogoutAreCounted(t *testing.T) {
-	shared := newSyncMapDenylist(0)
+	shared := newLocalDenylist()
 	for want, lists := range map[float64][]denylist{
 		0:   {shared, shared, shared},
 		50:  {noDenylist{}, shared, shared},
-		100: {newSyncMapDenylist(0), newSyncMapDenylist(0), newSyncMapDenylist(0)},
+		100: {newLocalDenylist(), newLocalDenylist(), newLocalDenylist()},
 	} {
 		c := &appClient{signer: signerOfApp(t)}
 		c.users.Store(int64(want))

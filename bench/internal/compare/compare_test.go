@@ -5,12 +5,12 @@ import (
 	"errors"
 	"os/exec"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/redis/go-redis/v9"
 
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
@@ -36,6 +36,27 @@ func poolOf(t *testing.T) *fixture.Signer {
 	return p
 }
 
+// localDenylist is a set in the memory of one process.
+type localDenylist struct {
+	add   func(id string)
+	found func(id string) bool
+}
+
+func (r localDenylist) revoked(_ context.Context, id string) (bool, error) { return r.found(id), nil }
+
+func (r localDenylist) revoke(_ context.Context, id string) error {
+	r.add(id)
+	return nil
+}
+
+func newLocalDenylist() localDenylist {
+	m := new(sync.Map)
+	return localDenylist{
+		add:   func(id string) { m.Store(id, true) },
+		found: func(id string) bool { _, ok := m.Load(id); return ok },
+	}
+}
+
 // forgetful knows some logouts and is unsure about others.
 type forgetful struct {
 	localDenylist
@@ -53,17 +74,17 @@ func (f forgetful) revoked(ctx context.Context, id string) (bool, error) {
 // a set for each, and all without a set.
 func TestLeaks(t *testing.T) {
 	p := poolOf(t)
-	shared := withGolangJWT(p, newSyncMapDenylist(0))
+	shared := withGolangJWT(p, newLocalDenylist())
 	none := withGolangJWT(p, noDenylist{})
 	all := withGolangJWT(p, localDenylist{add: func(string) {}, found: func(string) bool { return true }})
-	unsure := withGolangJWT(p, forgetful{newSyncMapDenylist(0), true})
+	unsure := withGolangJWT(p, forgetful{newLocalDenylist(), true})
 	for name, c := range map[string]struct {
 		apis [2]api
 		want leakResult
 	}{
 		"one set": {[2]api{shared, shared}, leakResult{tokens: 8, live: 2}},
 		"a set each": {
-			[2]api{withGolangJWT(p, newSyncMapDenylist(0)), withGolangJWT(p, newBloomMapDenylist(100))},
+			[2]api{withGolangJWT(p, newLocalDenylist()), withGolangJWT(p, newLocalDenylist())},
 			leakResult{tokens: 8, live: 2, leaked: 8},
 		},
 		"no set":        {[2]api{none, none}, leakResult{tokens: 8, live: 2, leaked: 8}},
@@ -90,50 +111,6 @@ func TestLeaks(t *testing.T) {
 	}
 }
 
-// An error, a refusal and a missing answer are distinguished.
-func TestOutageAnswers(t *testing.T) {
-	p := poolOf(t)
-	c := &comparison{pool: p}
-	hanging := make(chan struct{})
-	known := newSyncMapDenylist(0)
-	for name, b := range map[string]struct {
-		denylist
-		want outageAnswers
-	}{
-		"there": {known, outageAnswers{refused: outageTokens}},
-		"forgot": {
-			localDenylist{known.add, func(string) bool { return false }}, outageAnswers{accepted: outageTokens},
-		},
-		"errors": {forgetful{known, true}, outageAnswers{unsure: 2 * outageTokens}},
-		"hanging": {
-			localDenylist{known.add, func(string) bool { <-hanging; return false }},
-			outageAnswers{late: 2 * outageTokens},
-		},
-	} {
-		s := &contender{apis: [2]api{withGolangJWT(p, b), withGolangJWT(p, b)}}
-		trial, err := c.newOutageTrial(t.Context(), s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		userTimeout := time.Minute
-		if name == "hanging" {
-			userTimeout = 50 * time.Millisecond
-		}
-		got := trial.ask(t.Context(), userTimeout)
-		if (len(got.times) > 0) != (name == "errors") {
-			t.Errorf("%s: %d times", name, len(got.times))
-		}
-		if got.refused != b.want.refused || got.accepted != b.want.accepted || got.unsure != b.want.unsure ||
-			got.late != b.want.late {
-			t.Errorf("%s: %+v, want %+v", name, got, b.want)
-		}
-		if name == "hanging" {
-			close(hanging)
-		}
-		trial.late.Wait()
-	}
-}
-
 // installed skips where a program is missing: tests install nothing.
 func installed(t *testing.T, program string) {
 	t.Helper()
@@ -146,8 +123,8 @@ func installed(t *testing.T, program string) {
 func checkStore(t *testing.T, s *fixture.Service, b store) {
 	t.Helper()
 	const n = 300
-	if bytes, err := b.fill(t.Context(), n); err != nil || bytes <= 0 {
-		t.Fatalf("fill: %v bytes each, %v", bytes, err)
+	if err := b.fill(t.Context(), n); err != nil {
+		t.Fatal(err)
 	}
 	if err := b.revoke(t.Context(), "one more"); err != nil {
 		t.Fatal(err)
@@ -188,20 +165,12 @@ func checkStore(t *testing.T, s *fixture.Service, b store) {
 func TestRedis(t *testing.T) {
 	t.Parallel()
 	installed(t, "redis-server")
-	for name, on := range map[string]func(*redis.Client) store{
-		"keys": func(c *redis.Client) store { return redisKeys{c} },
-		"bits": func(c *redis.Client) store { return newRedisBits(c, 2000) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := fixture.ForTest(t)
-			s, err := newRedis(t.Context(), f)
-			if err != nil {
-				t.Fatal(err)
-			}
-			checkStore(t, s, on(newRedisClient(f, s.Addr)))
-		})
+	f := fixture.ForTest(t)
+	s, err := newRedis(t.Context(), f)
+	if err != nil {
+		t.Fatal(err)
 	}
+	checkStore(t, s, redisKeys{newRedisClient(f, s.Addr)})
 }
 
 func TestPostgres(t *testing.T) {

@@ -1,6 +1,6 @@
 package compare
 
-// This file has bench contention, in which replicas compete for the end of the log in one database.
+// This file has lab contention, in which replicas compete for the end of the log in one database.
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -24,7 +23,6 @@ type logoutStore struct {
 	key, name string // These name the store in figures and in tables.
 	list      string
 	hasGossip bool
-	programs  []string // The replicas run these builds of bench in turn, or else this one.
 }
 
 var logoutStores = []logoutStore{
@@ -33,15 +31,12 @@ var logoutStores = []logoutStore{
 	{key: "blacklist", name: "blacklist table", list: insertList},
 }
 
-// contention is one run of bench contention. It takes the rate, the rounds and the duration from replicasBench, which
+// contention is one run of lab contention. It takes the rate, the rounds and the duration from replicasBench, which
 // also schedules the logouts.
 type contention struct {
 	replicasBench
 	servers  []sqltest.Kind
-	stores   []logoutStore
 	replicas int
-	logRows  int
-	baseline string
 }
 
 // Contention measures replicas that log out at a high rate into one database, beside plain inserts into a blacklist
@@ -55,37 +50,6 @@ func Contention(ctx context.Context, args []string, r *report.Result) error {
 	}
 	r.Title = "Replicas that log out into one database"
 
-	return fixture.With("", func(f *fixture.Fixture) error {
-		if err := c.chooseStores(ctx, f); err != nil {
-			return fmt.Errorf("--baseline: %w", err)
-		}
-		return c.measureServers(ctx)
-	})
-}
-
-// chooseStores sets c.stores. A baseline adds two fleets: one of that build alone, and one in which every second
-// replica runs that build.
-func (c *contention) chooseStores(ctx context.Context, f *fixture.Fixture) error {
-	c.stores = logoutStores
-	if c.baseline == "" {
-		return nil
-	}
-	baseline, err := baselineProgram(ctx, f, c.baseline)
-	if err != nil {
-		return err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	c.stores = slices.Concat(logoutStores, []logoutStore{
-		{key: baselineFleet, name: "baseline", list: rescindList, hasGossip: true, programs: []string{baseline}},
-		{key: mixedFleet, name: "mixed", list: rescindList, hasGossip: true, programs: []string{baseline, self}},
-	})
-	return nil
-}
-
-func (c *contention) measureServers(ctx context.Context) error {
 	var broken error
 	for _, kind := range c.servers {
 		if err := c.measureServer(ctx, kind); err != nil {
@@ -104,8 +68,6 @@ func (c *contention) parse(args []string) error {
 	fs.IntVar(&c.rate, "rate", 2000, "logouts a second, over all replicas")
 	fs.IntVar(&c.rounds, "rounds", 3, "rounds; the tables show the median of rates and times, and the sum of counts")
 	fs.DurationVar(&c.duration, "duration", 5*time.Second, "how long logouts are measured in a round, after a warm-up")
-	fs.IntVar(&c.logRows, "log", 0, "`rows` that the log has when the replicas start; they compact it after a minute")
-	fs.StringVar(&c.baseline, "baseline", "", "a `commit` to compare with, or its program bench")
 	c.r.Quick(fs, "MariaDB only, and 1 short round", func() {
 		*servers = serverKey(sqltest.MariaDB)
 		c.rounds = 1
@@ -127,8 +89,6 @@ func (c *contention) parse(args []string) error {
 		return fmt.Errorf("use --replicas from 1 to %d", maxContendingReplicas)
 	case c.rate < 1 || c.rate > maxFleetRate:
 		return fmt.Errorf("use a --rate from 1 to %d", maxFleetRate)
-	case c.logRows < 0 || c.logRows > maxLogRows:
-		return fmt.Errorf("use a --log from 0 to %d", maxLogRows)
 	case c.rounds < 1 || c.duration <= 0:
 		return errors.New("use positive values for --rounds and --duration")
 	}
@@ -152,8 +112,8 @@ func (c *contention) measureServer(ctx context.Context, kind sqltest.Kind) error
 
 	var steps report.Steps
 	for round := range c.rounds {
-		for turn := range c.stores {
-			who := c.stores[(round+turn)%len(c.stores)]
+		for turn := range logoutStores {
+			who := logoutStores[(round+turn)%len(logoutStores)]
 			title := fmt.Sprintf("%s, %s: round %d", dialects[kind].name, who.name, round+1)
 			steps.Add(title, func() error { return c.measureTurn(ctx, server, who) })
 		}
@@ -168,12 +128,6 @@ func (c *contention) measureTurn(ctx context.Context, server *sqltest.Server, wh
 	if err != nil {
 		return err
 	}
-	hasLongLog := who.list == rescindList && c.logRows > 0
-	if hasLongLog {
-		if err := db.fillLog(ctx, c.logRows); err != nil {
-			return err
-		}
-	}
 	before, err := db.deadlocks(ctx)
 	if err != nil {
 		return err
@@ -181,7 +135,7 @@ func (c *contention) measureTurn(ctx context.Context, server *sqltest.Server, wh
 
 	prefix := contentionPrefix(server.Kind, who.key)
 	err = fixture.With("", func(f *fixture.Fixture) error {
-		d := &deployment{f: f, programs: who.programs, nextArgs: func() ([]string, error) { return db.replicaArgs(who) }}
+		d := &deployment{f: f, nextArgs: func() ([]string, error) { return db.replicaArgs(who) }}
 		if _, err := d.add(ctx, c.replicas); err != nil {
 			return err
 		}
@@ -199,11 +153,6 @@ func (c *contention) measureTurn(ctx context.Context, server *sqltest.Server, wh
 		return err
 	}
 
-	if hasLongLog {
-		if err := db.checkLogIsWhole(); err != nil {
-			return err
-		}
-	}
 	after, err := db.deadlocks(ctx)
 	c.r.Figures[prefix+"deadlocks"] += after - before
 	return err
@@ -239,11 +188,11 @@ func (c *contention) show(kind sqltest.Kind) {
 			"have read it, and the rate includes that wait of the last logout.", delayTimeout, insertConnections),
 	}
 	table := contentionPrefix(kind, "blacklist")
-	for _, who := range c.stores {
+	for _, who := range logoutStores {
 		grid.Row(who.name, who.key)
 		if prefix := contentionPrefix(kind, who.key); prefix != table {
-			c.r.Ratio(prefix+"ratio.blacklist.per_second", prefix+"per_second", table+"per_second", report.Higher)
-			c.r.Ratio(prefix+"ratio.blacklist.p50_ms", prefix+"p50_ms", table+"p50_ms", report.Lower)
+			c.r.Ratio(prefix+"ratio.blacklist.per_second", prefix+"per_second", table+"per_second")
+			c.r.Ratio(prefix+"ratio.blacklist.p50_ms", prefix+"p50_ms", table+"p50_ms")
 		}
 	}
 	c.r.Grid(grid)
@@ -252,8 +201,8 @@ func (c *contention) show(kind sqltest.Kind) {
 // judge returns an error if the replicas of Rescind have had a deadlock or a failed logout.
 func (c *contention) judge(kind sqltest.Kind) error {
 	var deadlocks, failed int
-	for _, who := range c.stores {
-		if who.list == rescindList && who.key != baselineFleet {
+	for _, who := range logoutStores {
+		if who.list == rescindList {
 			deadlocks += int(c.r.Figures[contentionPrefix(kind, who.key)+"deadlocks"])
 			failed += int(c.r.Figures[contentionPrefix(kind, who.key)+"failed"])
 		}

@@ -1,12 +1,11 @@
 package compare
 
-// This file has the databases of bench contention, and the replica that only inserts into a blacklist table.
+// This file has the databases of lab contention, and the replica that only inserts into a blacklist table.
 
 import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -24,12 +23,9 @@ const (
 
 	// maxContendingReplicas keeps those pools within the 300 connections that the servers allow.
 	maxContendingReplicas = 25
-
-	// maxLogRows bounds --log, because every replica reads the whole log at its start.
-	maxLogRows = 1_000_000
 )
 
-// dialect holds the statements that bench contention sends to one kind of server.
+// dialect holds the statements that lab contention sends to one kind of server.
 type dialect struct {
 	name string
 
@@ -128,44 +124,6 @@ func newContestedDatabase(server *sqltest.Server) (*contestedDatabase, error) {
 func (db *contestedDatabase) replicaArgs(who logoutStore) ([]string, error) {
 	environ, err := replicaVariables(db.environ, who.hasGossip)
 	return append([]string{who.list}, environ...), err
-}
-
-// fillLog lets a replica create the list, and then repeats its rows until the log has at least that many.
-func (db *contestedDatabase) fillLog(ctx context.Context, rows int) error {
-	err := fixture.With("", func(f *fixture.Fixture) error {
-		environ, _ := replicaVariables(db.environ, false) // Only gossip needs an address.
-		_, err := startNode(ctx, f, environ)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	last, err := db.Admin("SELECT MAX(seq) FROM rescind_log")
-	if err != nil {
-		return err
-	}
-	length, err := strconv.Atoi(last)
-	if err != nil {
-		return err
-	}
-
-	const repeat = "INSERT INTO rescind_log SELECT cluster, seq + %d, id, data FROM rescind_log WHERE seq <= %d;"
-	var statements strings.Builder
-	for ; length < rows; length *= 2 {
-		fmt.Fprintf(&statements, repeat, length, rows-length)
-	}
-	_, err = db.Admin(statements.String())
-	return err
-}
-
-// checkLogIsWhole returns an error unless the log has all its rows.
-func (db *contestedDatabase) checkLogIsWhole() error {
-	missing, err := db.Admin("SELECT MAX(seq) - COUNT(*) FROM rescind_log")
-	if err == nil && missing != "0" {
-		return fmt.Errorf("the log lacks %s rows after a round; replicas compact it after a minute, so use a "+
-			"shorter --duration with --log", missing)
-	}
-	return err
 }
 
 // deadlocks returns how many deadlocks the server has counted since its start. It first waits until the replicas have

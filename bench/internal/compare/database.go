@@ -85,7 +85,7 @@ func lookUpVariable(environ []string, name string) string {
 	return ""
 }
 
-// statements counts the statements that this process has sent to PostgreSQL through openPool and openBlacklist.
+// statements counts the statements that this process has sent to PostgreSQL through openPool.
 var statements statementCounter
 
 // statementCounter is a pgx.QueryTracer.
@@ -131,7 +131,6 @@ func openBlacklist(ctx context.Context, f *fixture.Fixture, environ []string) (b
 	if err != nil {
 		return b, err
 	}
-	cfg.ConnConfig.Tracer = &statements
 	if b.pool, err = pgxpool.NewWithConfig(ctx, cfg); err == nil {
 		f.Defer(b.pool.Close)
 	}

@@ -14,13 +14,13 @@ import (
 	"rescind/internal/testing/proc"
 )
 
-// These limits apply to the flags of bench fleet.
+// These limits apply to the flags of lab fleet.
 const (
 	maxFleetNodes = 1000
 	maxFleetRate  = 5000 // a higher rate would overflow a follower's watch; see recordArrivals
 )
 
-// fleetSettings holds the flags of bench fleet.
+// fleetSettings holds the flags of lab fleet.
 type fleetSettings struct {
 	systems  string
 	nodes    report.Numbers
@@ -32,7 +32,7 @@ type fleetSettings struct {
 	program  string // the path of the program rescind
 }
 
-// fleetBench is one run of bench fleet.
+// fleetBench is one run of lab fleet.
 type fleetBench struct {
 	fleetSettings
 	r        *report.Result

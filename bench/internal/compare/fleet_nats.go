@@ -45,7 +45,7 @@ func natsSystem() fleetSystem {
 // name, its data directory, its address for clients, its address for routes, and the route URLs of all servers.
 func ServeJetStream(ctx context.Context, args []string, _ *report.Result) error {
 	if len(args) != 5 {
-		return errors.New("only bench fleet starts this command")
+		return errors.New("only lab fleet starts this command")
 	}
 	clients, err1 := netip.ParseAddrPort(args[2])
 	routes, err2 := netip.ParseAddrPort(args[3])

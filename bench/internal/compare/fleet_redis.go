@@ -2,7 +2,6 @@ package compare
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -62,8 +61,7 @@ func noteRedisVersion(ctx context.Context, r *report.Result, client *redis.Clien
 // redisSubscriber is an API node that learns of logouts from a Redis channel.
 type redisSubscriber struct {
 	arrivalMap
-	client     *redis.Client
-	replicated bool // A logout waits until one replica of the server has it.
+	client *redis.Client
 }
 
 func subscribeToRedis(ctx context.Context, f *fixture.Fixture, addr string) (*redisSubscriber, error) {
@@ -101,18 +99,8 @@ func (n *redisSubscriber) logout(ctx context.Context, id string) error {
 	pipe := n.client.Pipeline()
 	pipe.Set(ctx, redisKey(id), "1", fixture.TokenLifetime)
 	pipe.Publish(ctx, logoutChannel, id)
-	if !n.replicated {
-		_, err := pipe.Exec(ctx)
-		return err
-	}
-	wait := pipe.Do(ctx, "WAIT", 1, delayTimeout.Milliseconds())
-	if _, err := pipe.Exec(ctx); err != nil {
-		return err
-	}
-	if replicas, _ := wait.Int(); replicas < 1 {
-		return errors.New("no replica of Redis has confirmed the logout")
-	}
-	return nil
+	_, err := pipe.Exec(ctx)
+	return err
 }
 
 func (n *redisSubscriber) server() string { return n.client.Options().Addr }

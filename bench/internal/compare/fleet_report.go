@@ -64,7 +64,7 @@ func (b *fleetBench) recordRatios(other string, nodes, rate int) string {
 	ours, theirs := delayPrefix(rescindKey, nodes, rate), delayPrefix(other, nodes, rate)
 	prefix := ours + "ratio." + other + "."
 	for _, column := range delayColumns {
-		b.r.Ratio(prefix+column[1], ours+column[1], theirs+column[1], report.Lower)
+		b.r.Ratio(prefix+column[1], ours+column[1], theirs+column[1])
 	}
 	return prefix
 }

@@ -52,9 +52,9 @@ const (
 func (c *comparison) sample(ctx context.Context, s *contender, part string, ask question, all []*fixture.Token) error {
 	runtime.GC() // no subject pays for another's garbage
 	size := 1
-	call := func(caller, n int) error {
+	call := func(_, n int) error {
 		for k := range size {
-			i := (caller*61 + n*size + k) % len(all)
+			i := (n*size + k) % len(all)
 			if refused, err := ask(ctx, all[i]); err != nil {
 				return err
 			} else if refused != (i%oneIn == 0) {
@@ -69,13 +69,6 @@ func (c *comparison) sample(ctx context.Context, s *contender, part string, ask 
 		size = batch
 	}
 	typical, err2 := alone.Run(ctx, call)
-	ns := typical.NS(50) / float64(size)
-	size *= size // throughput is a mean, so longer batches change nothing but the share of the clock
-	together, err3 := c.loop(s.services...).Run(ctx, call)
-	prefix := "compare." + s.key + part
-	c.r.Sample(prefix+"ns", ns)
-	c.r.Sample(prefix+"p50_ns", single.NS(50))
-	c.r.Sample(prefix+"p99_ns", single.NS(99))
-	c.r.Sample(prefix+"per_core_per_second", together.PerCore*float64(size))
-	return cmp.Or(err1, err2, err3)
+	c.r.Sample("compare."+s.key+part+"ns", typical.NS(50)/float64(size))
+	return cmp.Or(err1, err2)
 }

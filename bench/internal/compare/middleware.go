@@ -1,6 +1,6 @@
 package compare
 
-// This file has the table of bench compare that times a whole request to the README's application.
+// This file has the table of lab compare that times a whole request to the README's application.
 
 import (
 	"context"
@@ -45,7 +45,7 @@ func (c *comparison) measureMiddleware(ctx context.Context) error {
 				return err
 			}
 			for _, row := range rows {
-				c.r.Ratio(row.prefix+"ratio.golang_jwt", row.prefix+"golang_jwt.ns", row.prefix+"rescind.ns", report.Higher)
+				c.r.Ratio(row.prefix+"ratio.golang_jwt", row.prefix+"golang_jwt.ns", row.prefix+"rescind.ns")
 				grid.Row(fmt.Sprintf("%s, %d users %s", alg, users, row.name), row.prefix)
 			}
 		}
@@ -93,10 +93,7 @@ func (c *comparison) timeApps(ctx context.Context, f *fixture.Fixture, alg strin
 	add := func(key string, a app) {
 		for _, row := range rows {
 			next := row.start(tokens[:users])
-			steps.Add(row.prefix+key, func() error {
-				_, err := c.sampleApp(row.prefix+key+".ns", a, next)
-				return err
-			})
+			steps.Add(row.prefix+key, func() error { return c.sampleApp(row.prefix+key+".ns", a, next) })
 		}
 	}
 	add("rescind", ours)
@@ -130,19 +127,20 @@ func warmDenylists(ctx context.Context, f *fixture.Fixture, users int) (map[stri
 }
 
 // sampleApp records one round of the mean time of a request.
-func (c *comparison) sampleApp(figure string, a app, next traffic) (requests int, _ error) {
+func (c *comparison) sampleApp(figure string, a app, next traffic) error {
 	const atOnce = 200
 	runtime.GC() // Otherwise one application would pay for another's garbage.
 	var total time.Duration
+	requests := 0
 	for ; total < c.slice; requests += atOnce {
 		took, err := timeTraffic(a.hello, next, atOnce)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		total += took
 	}
 	c.r.Sample(figure, float64(total)/float64(requests))
-	return requests, nil
+	return nil
 }
 
 // timeRequests calls handler with n random tokens, each of which must get 200.

@@ -101,8 +101,8 @@ func (c *comparison) startPostgres(ctx context.Context) error {
 	if err := notePostgresVersion(ctx, c.r, tables[0].pool); err != nil {
 		return err
 	}
-	return c.addStore(ctx, server, tables[0], tables[1], &contender{
-		key: "postgres", name: "golang-jwt + PostgreSQL primary key", inBytes: "pg_total_relation_size",
+	return c.addStore(ctx, tables[0], tables[1], &contender{
+		key: "postgres", name: "golang-jwt + PostgreSQL primary key",
 		setup: postgresSchema + "; " + postgresQuery + "; " + postgresSetup,
 	})
 }
@@ -140,22 +140,16 @@ func (p postgresTable) revoke(ctx context.Context, id string) error {
 	return err
 }
 
-// fill revokes identifiers 0 to n-1 and returns the bytes that they take on
-// disk, indexes included, all of which the server also keeps in memory.
-func (p postgresTable) fill(ctx context.Context, n int) (float64, error) {
+func (p postgresTable) fill(ctx context.Context, n int) error {
 	if _, err := p.pool.Exec(ctx, postgresSchema); err != nil {
-		return 0, fmt.Errorf("make the table: %w", err)
+		return fmt.Errorf("make the table: %w", err)
 	}
 	expires := time.Now().Add(fixture.TokenLifetime)
 	rows := pgx.CopyFromSlice(n, func(i int) ([]any, error) { return []any{fixture.TokenID(uint64(i)), expires}, nil })
 	_, err := p.pool.CopyFrom(ctx, pgx.Identifier{"revoked_tokens"}, []string{"jti", "expires_at"}, rows)
 	if err != nil {
-		return 0, fmt.Errorf("fill the table: %w", err)
+		return fmt.Errorf("fill the table: %w", err)
 	}
-	if _, err := p.pool.Exec(ctx, "VACUUM ANALYZE revoked_tokens"); err != nil {
-		return 0, err
-	}
-	var bytes int64
-	err = p.pool.QueryRow(ctx, "SELECT pg_total_relation_size('revoked_tokens')").Scan(&bytes)
-	return float64(bytes), err
+	_, err = p.pool.Exec(ctx, "VACUUM ANALYZE revoked_tokens")
+	return err
 }

@@ -15,21 +15,19 @@ import (
 	"rescind/internal/testing/proc"
 )
 
-// These limits apply to the flags of bench replicas.
-const (
-	maxReplicas = 64 // the default of cluster.max-members
+// maxReplicas is the default of cluster.max-members.
+const maxReplicas = 64
 
-	// joinedReplicas is how many replicas run while others join.
-	joinedReplicas = 5
-)
+// maxFleet keeps a deploy within the server's connections.
+const maxFleet = 130
 
 const (
-	quickReplicaSystems = "gossip,nats,both,floor,redis,redis_replicated"
+	quickReplicaSystems = "gossip,nats,both,redis"
 	usualReplicaSystems = quickReplicaSystems + "," + databaseKey
 	allReplicaSystems   = usualReplicaSystems + "," + mariaDBKey
 )
 
-// replicasBench is one run of bench replicas.
+// replicasBench is one run of lab replicas.
 type replicasBench struct {
 	r        *report.Result
 	systems  []replicaSystem
@@ -40,8 +38,6 @@ type replicasBench struct {
 	duration time.Duration // of one measured window
 	idle     time.Duration
 	kill     bool
-	records  int // the size of the list that replicas join; 0 leaves that trial out
-	joining  int
 	next     int // logouts that are followed by requests over HTTP
 	lossy    int // logouts under packet loss
 
@@ -103,8 +99,8 @@ func (b *replicasBench) leaveOutUndelayed() {
 	}
 	b.lossy = 0
 
-	// Most of these count the traffic on loopback, which a delayed packet crosses twice.
-	for _, trial := range []string{"fleet", "kill", largeTrial, "refresh"} {
+	// A large fleet counts the traffic on loopback, which a delayed packet crosses twice.
+	for _, trial := range []string{largeTrial, "refresh"} {
 		if slices.Contains(b.databaseTrials, trial) {
 			b.r.Doubt(note + "--database " + trial)
 			b.databaseTrials = slices.DeleteFunc(b.databaseTrials, func(other string) bool { return other == trial })
@@ -134,11 +130,8 @@ func (b *replicasBench) addTrials(ctx context.Context, steps *report.Steps, args
 		}
 	}
 	for _, s := range b.systems {
-		if b.kill && !s.isFloor {
+		if b.kill {
 			add(s, b.sizes[0], "a process is killed", b.measureKill)
-		}
-		if b.records > 0 && s.isRescind() {
-			add(s, min(joinedReplicas, b.sizes[0]), "others join", b.measureJoins)
 		}
 	}
 	for _, s := range b.appSystems() {
@@ -168,38 +161,34 @@ func (b *replicasBench) parse(ctx context.Context, args []string) error {
 	fs.DurationVar(&b.duration, "duration", 4*time.Second, "how long logouts are measured in a round, after a warm-up")
 	fs.DurationVar(&b.idle, "idle", 5*time.Second, "how long idle replicas are measured in a round")
 	fs.BoolVar(&b.kill, "kill", true, "also kill one process during logouts, at the first value of --replicas")
-	fs.IntVar(&b.records, "records", 100_000, "revocations in the list that new replicas join; 0 leaves that out")
-	fs.IntVar(&b.joining, "joining", 20, "how many replicas join at once")
 	fs.IntVar(&b.next, "next", 500, "logouts over HTTP, each followed by requests to the others; 0 leaves that out")
 	fs.IntVar(&b.lossy, "lossy", tailLogouts, "logouts under packet loss, for gossip, both and redis; 0 leaves that out")
 	trials := fs.String("database", usualDatabaseTrials,
-		"the `trials` of the system database, which is PostgreSQL; those for large fleets are "+fleetTrials)
-	fs.IntVar(&b.fleet, "fleet", 100, "replicas in the trials for large fleets")
+		"the `trials` of the system database, which is PostgreSQL; there is also "+largeTrial)
+	fs.IntVar(&b.fleet, "fleet", 100, "for --database large: the number of replicas")
 	b.large.addFlags(fs)
 	b.stored = report.Numbers{1_000_000, 10_000_000}
 	fs.Var(&b.stored, "stored", "`numbers` of revocations in the database at a start; idle replicas have the smallest")
 	fs.IntVar(&b.refreshes, "refreshes", 1_000_000, "refreshes of 10,000 sessions in the database")
-	b.r.Quick(fs, "20 replicas, 1 short round, and no failures, joins, packet loss or database", func() {
+	b.r.Quick(fs, "20 replicas, 1 short round, and no failures, packet loss or database", func() {
 		*systems, b.next, b.lossy = quickReplicaSystems, 50, 0
-		b.sizes, b.rounds, b.kill, b.records = report.Numbers{20}, 1, false, 0
+		b.sizes, b.rounds, b.kill = report.Numbers{20}, 1, false
 		b.duration, b.idle = 2*time.Second, time.Second
 	})
 	if err := b.r.Parse(fs, args); err != nil {
 		return err
 	}
-	switch mostJoining := maxReplicas - joinedReplicas - 1; {
+	switch {
 	case len(b.sizes) == 0 || !b.sizes.Within(3, maxReplicas):
 		return fmt.Errorf("use --replicas from 3 to %d", maxReplicas)
 	case b.fleet <= gossipSeeds || b.fleet > maxFleet:
 		return fmt.Errorf("use a --fleet from %d to %d", gossipSeeds+1, maxFleet)
 	case b.rate < 1 || b.rate > maxFleetRate:
 		return fmt.Errorf("use a --rate from 1 to %d", maxFleetRate)
-	case b.joining < 1 || b.joining > mostJoining:
-		return fmt.Errorf("use --joining from 1 to %d", mostJoining)
 	case min(b.duration, b.idle) <= 0:
 		return errors.New("use positive values for --duration and --idle")
-	case min(b.rounds, b.records, b.next, b.lossy) < 0:
-		return errors.New("use 0 or more for --rounds, --records, --next and --lossy")
+	case min(b.rounds, b.next, b.lossy) < 0:
+		return errors.New("use 0 or more for --rounds, --next and --lossy")
 	case len(b.stored) == 0 || !b.stored.Within(1, 100_000_000):
 		return errors.New("use --stored from 1 to 100,000,000")
 	case b.refreshes < 1 || b.refreshes%refreshSessions != 0:

@@ -1,6 +1,6 @@
 package compare
 
-// This file has the trials of bench replicas in which replicas use a database.
+// This file has the trials of lab replicas in which replicas use a database.
 
 import (
 	"context"
@@ -21,8 +21,7 @@ const (
 	databaseKey         = "database" // This value of --systems selects the trials.
 	mariaDBKey          = "mariadb"  // This one is a system like those in memory, and has none of these trials.
 	usualDatabaseTrials = "next,logout,burst,idle,start,refresh"
-	fleetTrials         = "fleet,kill,rows,deploy,deploy_memory," + largeTrial
-	allDatabaseTrials   = usualDatabaseTrials + "," + fleetTrials
+	allDatabaseTrials   = usualDatabaseTrials + "," + largeTrial
 	databasePrefix      = "replicas.database."
 
 	burstReplicas, idleReplicas = 20, 50
@@ -103,7 +102,6 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 		start: b.onPostgres(sqlguardList, false), clients: clientsWithoutGossip,
 	}
 	table := replicaSystem{key: "blacklist", name: "blacklist table", start: b.onPostgres(tableList, false)}
-	memory := replicaSystem{key: "memory", name: "Rescind, in memory", start: inMemory(true, false)}
 	atMost := func(n int) int { return min(n, slices.Max(b.sizes)) }
 	for _, trial := range b.databaseTrials {
 		if trial == largeTrial { // Its processes have steps of their own.
@@ -137,13 +135,11 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 				add(s.name, s.key, func(f *fixture.Fixture, prefix string) error { return b.measureNext(ctx, f, prefix, s) })
 			}
 		case "logout":
-			systems := []replicaSystem{ours, memory, table}
+			systems := []replicaSystem{ours, table}
 			for range b.rounds {
 				addLogouts(atMost(appReplicas), b.rate, b.duration, systems...)
 				systems = append(systems[1:], systems[0])
 			}
-			grid.Columns = append(grid.Columns, report.Label{"times memory plus INSERT", "ratio.sum"})
-			steps.Add("logout: the ratio", func() error { b.divideLogouts(); return nil })
 		case "burst":
 			addLogouts(atMost(burstReplicas), burstFactor*b.rate, 2*b.duration, ours, withoutGossip, table)
 		case "idle":
@@ -165,25 +161,6 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 					return b.measureStart(ctx, f, prefix, ours, records)
 				})
 			}
-		case "fleet":
-			b.addFleetTrial(ctx, &grid, add, ours, light)
-		case "kill":
-			n := min(killedFleet, b.fleet)
-			grid.Title = fmt.Sprintf("The traffic of an idle replica when one of %d is killed", n)
-			grid.Columns = []report.Label{{"kB/s before", "before_kb"}, {"after", "after_kb"}, {"ratio", "ratio.before"}}
-			add(ours.name, ours.key, func(f *fixture.Fixture, prefix string) error {
-				return b.measureKilledTraffic(ctx, f, prefix, ours, n)
-			})
-		case "rows":
-			grid.Title = "Rows that PostgreSQL reads a second for an idle replica"
-			grid.Columns = []report.Label{{"among 10 registrations", "n10"}, {"among 1,000", "n1000"}, {"ratio", "ratio.few"}}
-			for _, s := range []replicaSystem{ours, light} {
-				add(s.name, s.key, func(f *fixture.Fixture, prefix string) error { return b.measureRows(ctx, f, prefix, s) })
-			}
-		case "deploy":
-			b.addDeployTrial(ctx, &grid, add, ours, b.fleet/2, b.fleet)
-		case "deploy_memory":
-			b.addDeployTrial(ctx, &grid, add, memory, min(killedFleet, b.fleet))
 		case "refresh":
 			grid.Title = fmt.Sprintf("The tables at rest, after %d refreshes of %d sessions", b.refreshes, refreshSessions)
 			grid.Columns = []report.Label{{"MB", "mb"}, {"times the list", "ratio.list"}}
@@ -238,15 +215,6 @@ func (b *replicasBench) measureLogouts(
 	return err
 }
 
-// divideLogouts divides the time of a logout with a database by the sum of a logout in memory and an INSERT.
-func (b *replicasBench) divideLogouts() {
-	const prefix = databasePrefix + "logout."
-	for round, insert := range b.r.Samples[prefix+"blacklist.p50_ms"] {
-		b.r.Sample(prefix+"sum.p50_ms", insert+b.r.Samples[prefix+"memory.p50_ms"][round])
-	}
-	b.r.Ratio(prefix+"sql.ratio.sum", prefix+"sql.p50_ms", prefix+"sum.p50_ms", report.Lower)
-}
-
 // measureIdle records what idle replicas cost. The database counts their statements, as each is a transaction.
 func (b *replicasBench) measureIdle(
 	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, replicas, records int,
@@ -279,7 +247,6 @@ func (b *replicasBench) measureIdle(
 	first, last := readings[0], readings[1]
 	seconds := last.at.Sub(first.at).Seconds()
 	b.r.Set(prefix+"statements_per_second", (last.statements-first.statements)/seconds/float64(replicas))
-	b.r.Better[prefix+"statements_per_second"] = report.Lower
 	b.r.Set(prefix+"database_percent_cpu", 100*(last.database-first.database).Seconds()/seconds)
 	b.r.Set(prefix+"replica_percent_cpu", 100*(last.replicas-first.replicas).Seconds()/seconds/float64(replicas))
 	rows, err := d.database.number(ctx, "SELECT count(*) FROM rescind_log")
@@ -303,7 +270,7 @@ func (b *replicasBench) measureStart(
 		d.replicas[round].stop()
 		b.r.Sample(prefix+"s", took.Seconds())
 	}
-	b.r.Ratio(prefix+"ratio.smallest", prefix+"s", fmt.Sprint(databasePrefix, "start.", b.stored[0], ".s"), report.Lower)
+	b.r.Ratio(prefix+"ratio.smallest", prefix+"s", fmt.Sprint(databasePrefix, "start.", b.stored[0], ".s"))
 	return nil
 }
 

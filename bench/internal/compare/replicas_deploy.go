@@ -1,6 +1,6 @@
 package compare
 
-// This file has the trial of bench replicas that replaces the replicas while users log out.
+// This file replaces the replicas of a large fleet while users log out.
 
 import (
 	"context"
@@ -15,7 +15,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 )
@@ -24,9 +23,6 @@ const (
 	deployUsers = 4                      // This many users log out at once.
 	deployPause = 200 * time.Millisecond // A user waits this long between two logouts.
 	deployAsked = 5                      // This is the usual value of rollout.asked.
-
-	// The first fleet starts in groups of this size, so that its start does not overload a small machine.
-	startBatchSize = 10
 )
 
 // rollout is the load balancer and the users of a fleet, which a deploy may be replacing.
@@ -48,44 +44,7 @@ func newRollout(client *appClient) *rollout {
 	return &rollout{client: client, asked: deployAsked, serving: slices.Clone(client.addrs)}
 }
 
-// addDeployTrial deploys a fleet of each size.
-func (b *replicasBench) addDeployTrial(
-	ctx context.Context, grid *report.Grid, add addTrial, s replicaSystem, sizes ...int,
-) {
-	grid.Title = "One replica is killed, and all are replaced, while users log out"
-	grid.Columns = []report.Label{
-		{"logouts", "calls"}, {"failed", "failed"}, {"next requests", "requests"}, {"passed", "passed"},
-		{"a logout's p50, ms", "p50_ms"}, {"p99", "p99_ms"}, {"the deploy, s", "s"},
-	}
-	for _, n := range sizes {
-		add(fmt.Sprintf("%d replicas: %s", n, s.name), fmt.Sprint("n", n), func(f *fixture.Fixture, prefix string) error {
-			return b.measureDeploy(ctx, f, prefix, s, n)
-		})
-	}
-}
-
-// measureDeploy starts n replicas, and replaces them.
-func (b *replicasBench) measureDeploy(
-	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, n int,
-) error {
-	d, err := s.start(ctx, f, n)
-	if err != nil {
-		return err
-	}
-	client, err := d.serveApp(s)
-	if err != nil {
-		return err
-	}
-	for len(d.replicas) < n {
-		if _, err := d.add(ctx, min(startBatchSize, n-len(d.replicas))); err != nil {
-			return err
-		}
-	}
-	measure.Sleep(ctx, 3*b.idle) // Let the fleet settle, because a burst of starts postpones gossip for up to 10 s.
-	return b.replaceFleet(ctx, prefix, d, client)
-}
-
-// replaceFleet kills one replica, and replaces all a tenth at a time, while users log out. In memory, the seeds stay.
+// replaceFleet kills one replica, and replaces all a tenth at a time, while users log out.
 func (b *replicasBench) replaceFleet(ctx context.Context, prefix string, d *deployment, client *appClient) error {
 	r := newRollout(client)
 	var users errgroup.Group
@@ -119,17 +78,12 @@ func (r *rollout) record(result *report.Result, prefix string) error {
 	result.Set(prefix+"passed", float64(r.passed.Load()))
 	result.Set(prefix+"p50_ms", measure.Millis(report.Quantile(r.delays, 0.5)))
 	result.Set(prefix+"p99_ms", measure.Millis(report.Quantile(r.delays, 0.99)))
-	result.Better[prefix+"passed"] = report.Lower
 	return nil
 }
 
 func (r *rollout) replaceAll(ctx context.Context, d *deployment) error {
-	kept := 0
-	if d.database == nil {
-		kept = gossipSeeds
-	}
 	mustKill := true
-	for old := range slices.Chunk(d.replicas[kept:], max(1, len(d.replicas)/10)) {
+	for old := range slices.Chunk(d.replicas, max(1, len(d.replicas)/10)) {
 		args, err := d.argsOf(len(old))
 		if err != nil {
 			return err
@@ -142,7 +96,7 @@ func (r *rollout) replaceAll(ctx context.Context, d *deployment) error {
 		}
 
 		r.mu.Lock()
-		r.serving = slices.Concat(r.serving[:kept], r.serving[kept+len(old):], r.starting)
+		r.serving = slices.Concat(r.serving[len(old):], r.starting)
 		r.mu.Unlock()
 		if mustKill {
 			old[0].Crash()

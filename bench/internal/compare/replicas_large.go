@@ -1,6 +1,6 @@
 package compare
 
-// This file has the trial of bench replicas that compares a large fleet of this build with one of another build.
+// This file has the trial of lab replicas that compares a large fleet of this build with one of another build.
 
 import (
 	"context"
@@ -47,15 +47,13 @@ var phasesOfFleet = map[string][]string{
 
 // largeSettings holds the flags that only the large-fleet trial has.
 type largeSettings struct {
-	baseline, transport, phases, profiles string
+	baseline, transport, phases string
 }
 
 func (s *largeSettings) addFlags(fs *flag.FlagSet) {
 	fs.StringVar(&s.baseline, "baseline", "", "for --database large: a `commit` to compare with, or its program bench")
 	fs.StringVar(&s.transport, "transport", recommended, "for --database large: gossip, nats or both")
 	fs.StringVar(&s.phases, "phases", allPhases, "for --database large: what each fleet goes through")
-	fs.StringVar(&s.profiles, "profiles", "",
-		"for --database large: write each replica's CPU profiles of calm and lossy into this `directory`")
 }
 
 func (s *largeSettings) validate() error {
@@ -116,7 +114,6 @@ func (b *replicasBench) measureLargeFleets(ctx context.Context, f *fixture.Fixtu
 			return fmt.Errorf("the %s fleet: %w", fleet, err)
 		}
 		maps.Copy(b.r.Figures, inside.Figures)
-		maps.Copy(b.r.Better, inside.Better)
 		for _, module := range inside.Modules {
 			if !slices.Contains(b.r.Modules, module) {
 				b.r.Uses(module.Name, module.Version)
@@ -216,6 +213,5 @@ func (b *replicasBench) divideByBaseline(figure string) {
 	ours, isMeasured := b.r.Figures[prefix+currentFleet+"."+figure]
 	if theirs := b.r.Figures[prefix+baselineFleet+"."+figure]; isMeasured && theirs > 0 {
 		b.r.Set(prefix+"ratio."+figure, ours/theirs)
-		b.r.Better[prefix+"ratio."+figure] = report.Lower
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"net/http/httptrace"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -47,10 +46,10 @@ type largeFleet struct {
 	idle *fleetUsage // This is what the fleet has used during the phase idle, or nil.
 }
 
-// LargeReplicas is the hidden command "replicas-large FLEET FLAG...", which bench replicas runs in a network namespace.
+// LargeReplicas is the hidden command "replicas-large FLEET FLAG...", which lab replicas runs in a network namespace.
 func LargeReplicas(ctx context.Context, args []string, r *report.Result) error {
 	if len(args) == 0 || phasesOfFleet[args[0]] == nil {
-		return errors.New("only bench replicas starts this command")
+		return errors.New("only lab replicas starts this command")
 	}
 	b, err := newReplicasBench(ctx, args[1:], r)
 	if err != nil {
@@ -194,9 +193,7 @@ func (l *largeFleet) measureLogouts(ctx context.Context, phase string, n int) er
 	}
 
 	used, err := l.d.usageDuring(ctx, func() error {
-		return l.withProfiles(ctx, phase, func() error {
-			return measure.Parallel(ctx, 1, n, func(int) error { return users.visit(ctx) })
-		})
+		return measure.Parallel(ctx, 1, n, func(int) error { return users.visit(ctx) })
 	})
 	if err != nil {
 		return err
@@ -211,29 +208,6 @@ func (l *largeFleet) measureLogouts(ctx context.Context, phase string, n int) er
 		used.minus(*l.idle, used.seconds/l.idle.seconds).record(r, prefix, float64(n))
 	}
 	return users.record(r, prefix)
-}
-
-// withProfiles calls run. If --profiles asks for it, each replica of this build's fleet writes a CPU profile meanwhile.
-func (l *largeFleet) withProfiles(ctx context.Context, phase string, run func() error) error {
-	dir := l.b.large.profiles
-	if dir == "" || l.key != currentFleet {
-		return run()
-	}
-	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return err
-	}
-	err := eachReplica(ctx, l.d.replicas, func(i int, p *replicaProcess) error {
-		return p.call("StartProfile", filepath.Join(dir, fmt.Sprintf("%s-%d.pprof", phase, i)), new(struct{}))
-	})
-	if err != nil {
-		return err
-	}
-	if err := run(); err != nil {
-		return err
-	}
-	return eachReplica(ctx, l.d.replicas, func(_ int, p *replicaProcess) error {
-		return p.call("StopProfile", struct{}{}, new(struct{}))
-	})
 }
 
 func (l *largeFleet) measureFrozen(ctx context.Context) error {

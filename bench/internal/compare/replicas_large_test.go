@@ -146,7 +146,7 @@ func (p *freezableReplica) Continue() error {
 }
 
 func TestAFrozenReplicaIsAskedAfterTheLogout(t *testing.T) {
-	shared := newSyncMapDenylist(0)
+	shared := newLocalDenylist()
 	for wantPassed, list := range []denylist{shared, noDenylist{}} {
 		events := make(chan string, 10)
 		note := func(event string) { events <- event }

@@ -1,6 +1,6 @@
 package compare
 
-// This file has the trial of bench replicas in which packets are lost.
+// This file has the trial of lab replicas in which packets are lost.
 
 import (
 	"bytes"
@@ -96,7 +96,7 @@ func runInNamespace(
 	return report.Read(file)
 }
 
-// LossyReplicas is the part of bench replicas that runs inside the namespace, with the same flags. The trial is long
+// LossyReplicas is the part of lab replicas that runs inside the namespace, with the same flags. The trial is long
 // and its load is light, so the systems run at the same time, and their logouts alternate.
 func LossyReplicas(ctx context.Context, args []string, r *report.Result) error {
 	b, err := newReplicasBench(ctx, args, r)
@@ -127,8 +127,8 @@ func LossyReplicas(ctx context.Context, args []string, r *report.Result) error {
 			err = b.recordDelays(ctx, systems[i], b.lossyPrefix()+systems[i].key+".", fleets[i], calls[i])
 		}
 		prefix := b.lossyPrefix()
-		r.Ratio(prefix+"ratio_p99.redis", prefix+recommended+".p99_ms", prefix+"redis.p99_ms", report.Lower)
-		r.Ratio(prefix+"both.ratio_p99.redis", prefix+"both.p99_ms", prefix+"redis.p99_ms", report.Lower)
+		r.Ratio(prefix+"ratio_p99.redis", prefix+recommended+".p99_ms", prefix+"redis.p99_ms")
+		r.Ratio(prefix+"both.ratio_p99.redis", prefix+"both.p99_ms", prefix+"redis.p99_ms")
 		return err
 	})
 }

@@ -1,6 +1,6 @@
 package compare
 
-// This file has the trial of bench replicas that sends the next request right after a logout, over HTTP.
+// This file has the trial of lab replicas that sends the next request right after a logout, over HTTP.
 
 import (
 	"context"
@@ -223,8 +223,6 @@ func (c *appClient) measure(ctx context.Context, r *report.Result, prefix string
 	r.Figures[prefix+"requests"] += float64(n * (len(c.addrs) - 1))
 	r.Figures[prefix+"passed"] += float64(passed.Load())
 	r.Set(prefix+"passed_percent", 100*r.Figures[prefix+"passed"]/r.Figures[prefix+"requests"])
-	r.Better[prefix+"passed"] = report.Lower
-	r.Better[prefix+"passed_percent"] = report.Lower
 	return nil
 }
 

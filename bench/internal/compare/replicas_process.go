@@ -1,6 +1,6 @@
 package compare
 
-// This file has one replica of bench replicas: the process, and the calls by which the benchmark controls it.
+// This file has one replica of lab replicas: the process, and the calls by which the benchmark controls it.
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 	"net/rpc"
 	"os"
 	"os/exec"
-	"runtime/pprof"
 	"slices"
 	"time"
 
@@ -25,14 +24,11 @@ import (
 
 // These are the kinds of list that a replica can have.
 const (
-	noList         = "none"
-	rescindList    = "rescind"          // Its arguments are the variables of auto.Open.
-	floorList      = "floor"            // Its arguments are its own address and those of its peers.
-	redisList      = "redis"            // Its argument is the server's address.
-	replicatedList = "redis-replicated" // Its argument is the primary's address.
-	tableList      = "table"            // It is a blacklist table, and its arguments are those of rescindList.
-	insertList     = "insert"           // It is like tableList, but only inserts, and also works with MariaDB.
-	memberlistOnly = "memberlist"       // It holds no list. Its arguments are its own address and its seeds.
+	noList      = "none"
+	rescindList = "rescind" // Its arguments are the variables of auto.Open.
+	redisList   = "redis"   // Its argument is the server's address.
+	tableList   = "table"   // It is a blacklist table, and its arguments are those of rescindList.
+	insertList  = "insert"  // It is like tableList, but only inserts, and also works with MariaDB.
 
 	// appList serves the application over HTTP. Its arguments are an address, a secret in hex, and another kind with
 	// its arguments: rescindList, tableList, or one of those below.
@@ -49,7 +45,7 @@ const (
 // ready, and then takes calls from the benchmark over one connection.
 func ServeReplica(ctx context.Context, args []string, _ *report.Result) error {
 	if len(args) < 2 {
-		return errors.New("only bench replicas starts this command")
+		return errors.New("only other commands start this command")
 	}
 	return fixture.With("", func(f *fixture.Fixture) error {
 		list, err := openList(ctx, f, args[1], args[2:])
@@ -83,17 +79,8 @@ func openList(ctx context.Context, f *fixture.Fixture, kind string, args []strin
 		return openInserter(ctx, f, args)
 	case appList:
 		return nil, serveApp(ctx, f, args[0], args[1], args[2], args[3:])
-	case memberlistOnly:
-		return nil, joinMemberlist(f, args[0], args[1:])
-	case floorList:
-		return openFloorNode(f, args)
-	case redisList, replicatedList:
-		subscriber, err := subscribeToRedis(ctx, f, args[0])
-		if err != nil {
-			return nil, err
-		}
-		subscriber.replicated = kind == replicatedList
-		return subscriber, nil
+	case redisList:
+		return subscribeToRedis(ctx, f, args[0])
 	}
 	return nil, nil
 }
@@ -144,8 +131,6 @@ type Replica struct {
 	ctx   context.Context
 	list  localList // list is nil for noList and appList.
 	ready time.Time
-
-	profile *os.File // profile is nil before StartProfile.
 }
 
 // Logout is one logout that a replica is to make. The replica fills in the result.
@@ -181,11 +166,6 @@ func (r *Replica) LogOut(logouts []Logout, done *[]Logout) error {
 	return err
 }
 
-// Fill revokes n tokens, as fast as it can.
-func (r *Replica) Fill(n int, _ *struct{}) error {
-	return measure.Parallel(r.ctx, 256, n, func(i int) error { return r.list.logout(r.ctx, fixture.TokenID(uint64(i))) })
-}
-
 // Arrivals returns when the replica began to refuse each token, or the zero time.
 func (r *Replica) Arrivals(ids []string, times *[]time.Time) (err error) {
 	*times, err = r.list.arrivals(r.ctx, ids)
@@ -202,33 +182,6 @@ func (r *Replica) Accepted(ids []string, n *int) error {
 		return *n == 0
 	})
 	return nil
-}
-
-// StartProfile starts to write a CPU profile to a file.
-func (r *Replica) StartProfile(path string, _ *struct{}) (err error) {
-	if r.profile, err = os.Create(path); err != nil {
-		return err
-	}
-	return pprof.StartCPUProfile(r.profile)
-}
-
-// StopProfile completes the file of StartProfile.
-func (r *Replica) StopProfile(_ struct{}, _ *struct{}) error {
-	pprof.StopCPUProfile()
-	return r.profile.Close()
-}
-
-// checkRate is how many checks a second TimeChecks makes.
-const checkRate = 1000
-
-// TimeChecks checks valid tokens for d, and returns how long after it was due each check had its answer.
-func (r *Replica) TimeChecks(d time.Duration, delays *[]time.Duration) error {
-	*delays = make([]time.Duration, max(1, int(d.Seconds()*checkRate)))
-	_, err := measure.OpenLoop(r.ctx, checkRate, len(*delays), func(i int, due time.Time) {
-		r.list.refuses(fixture.TokenID(measure.FirstUnrevokedID + uint64(i)))
-		(*delays)[i] = time.Since(due)
-	})
-	return err
 }
 
 // replicaProcess is the benchmark's handle of a replica.

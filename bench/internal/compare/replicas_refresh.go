@@ -1,6 +1,6 @@
 package compare
 
-// This file has the trial of bench replicas that measures the database's tables after many refreshes.
+// This file has the trial of lab replicas that measures the database's tables after many refreshes.
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 	"rescind"
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
-	"rescind/bench/internal/report"
 	"rescind/cluster"
 	"rescind/internal/base/rules"
 	"rescind/internal/protocol/nodeapi"
@@ -55,7 +54,6 @@ func (b *replicasBench) measureRefreshes(ctx context.Context, f *fixture.Fixture
 	set := func(key string, bytes float64) {
 		b.r.Set(prefix+key+".mb", bytes/1e6)
 		b.r.Set(prefix+key+".ratio.list", bytes/list)
-		b.r.Better[prefix+key+".ratio.list"] = report.Lower
 	}
 	set("list", list)
 	for began = time.Now(); ; measure.Sleep(ctx, 2*time.Second) {
@@ -77,7 +75,10 @@ func (b *replicasBench) measureRefreshes(ctx context.Context, f *fixture.Fixture
 		}
 		set(step[0], bytes)
 	}
-	bytes, err := postgresTable{db.admin}.fill(ctx, b.refreshes)
+	if err := (postgresTable{db.admin}).fill(ctx, b.refreshes); err != nil {
+		return err
+	}
+	bytes, err := db.number(ctx, "SELECT pg_total_relation_size('revoked_tokens')")
 	if err == nil {
 		set("blacklist", bytes)
 	}

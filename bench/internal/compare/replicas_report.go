@@ -19,7 +19,6 @@ func (b *replicasBench) show() {
 	}
 	if b.rounds > 0 {
 		b.showRounds()
-		b.showRatios()
 	}
 	if b.lossy > 0 {
 		b.r.Grid(b.bySystem(report.Grid{
@@ -36,22 +35,8 @@ func (b *replicasBench) show() {
 				{"slowest call after the kill, ms", "slowest_ms"},
 			},
 			Caption: "The first half of the calls enter at one replica. Then that replica gets SIGKILL, or the server " +
-				"in the case of Redis, and the second half enter at the other replicas. Nothing is restarted, and no " +
-				"Sentinel promotes the second Redis. A logout is lost if a living replica accepts its token.",
-		}))
-	}
-	if b.records > 0 {
-		b.r.Grid(b.bySystem(report.Grid{
-			Title:  "Joining a list of " + report.Number(float64(b.records)) + " revocations",
-			Prefix: "replicas.join.*.",
-			Columns: []report.Label{
-				{"one replica, s", "one_s"}, {fmt.Sprint(b.joining, " at once, s"), "many_s"},
-				{"p99 of checks before, ms", "calm.p99_ms"}, {"and meanwhile", "during.p99_ms"},
-			},
-			Caption: "A join lasts from the start of the process until it is ready; a process without a list takes " +
-				b.r.Number("replicas.bare.startup_s") + " s, and as many at once take " + b.r.Number("replicas.bare.many_s") +
-				" s. A running replica checks 1,000 tokens a second. A check counts from when it was due, so it " +
-				"includes the wait for a processor that the starting processes hold.",
+				"in the case of Redis, and the second half enter at the other replicas. Nothing is restarted. " +
+				"A logout is lost if a living replica accepts its token.",
 		}))
 	}
 	b.r.Heading("Setup")
@@ -124,61 +109,13 @@ func (b *replicasBench) showRounds() {
 		},
 		Caption: "A bare replica is the same program without a list, so it has already paid for the packages' start-up.",
 	}
-	plot := report.Lines{
-		Title: "Time until the last replica refuses the token, p50",
-		X:     report.Axis{Label: "replicas"}, Y: report.Axis{Label: "delay", Unit: "ms", Log: true},
-	}
 	for _, n := range b.sizes {
 		for _, s := range b.systems {
 			name, prefix := fmt.Sprintf("%d replicas: %s", n, s.name), roundPrefix(n, s.key)
 			delays.Row(name, prefix)
 			idle.Row(name, prefix)
-			plot.Add(s.name, float64(n), b.r.Figures[prefix+"p50_ms"]).Dashed = !s.isRescind()
 		}
 	}
 	b.showGrid(delays)
-	b.r.Lines(plot)
 	b.r.Grid(idle)
-}
-
-// showRatios divides Rescind's figures by those of Redis, and of gossip alone. The ratios of the recommended transports
-// to Redis also get names without the transport.
-func (b *replicasBench) showRatios() {
-	ratios := []struct{ label, name, figure, other string }{
-		{"p50, to Redis", "ratio_p50", "p50_ms", "redis"},
-		{"p99, to Redis", "ratio_p99", "p99_ms", "redis"},
-		{"acknowledged, to replicated Redis", "ratio_ack", "acknowledged_ms", "redis_replicated"},
-		{"CPU, to Redis", "ratio_cpu", "cpu_ms", "redis"},
-		{"p50, to gossip", "ratio_p50", "p50_ms", recommended},
-	}
-	grid := report.Grid{
-		Title: "Ratios", Prefix: "*",
-		Caption: "Ratios are taken within a round, except at p99. Below 1, the system does better than the other.",
-	}
-	for _, ratio := range ratios {
-		grid.Columns = append(grid.Columns, report.Label{ratio.label, ratio.name + "." + ratio.other})
-	}
-	for _, n := range b.sizes {
-		for _, s := range b.systems {
-			if s.isRedis {
-				continue
-			}
-			ours := roundPrefix(n, s.key)
-			grid.Row(fmt.Sprintf("%d replicas: %s", n, s.name), ours)
-			for _, ratio := range ratios {
-				if ratio.other == s.key {
-					continue
-				}
-				name, theirs := ratio.name+"."+ratio.other, roundPrefix(n, ratio.other)+ratio.figure
-				b.r.Ratio(ours+name, ours+ratio.figure, theirs, report.Lower)
-				if s.key == recommended {
-					b.r.Ratio(fmt.Sprintf("replicas.n%d.%s", n, name), ours+ratio.figure, theirs, report.Lower)
-				}
-			}
-		}
-	}
-	first, last := b.systems[0], b.systems[len(b.systems)-1]
-	if !first.isRedis && last.isRedis || first.key == recommended && len(b.systems) > 1 {
-		b.r.Grid(grid)
-	}
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"rescind/bench/internal/fixture"
-	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/internal/testing/proc"
 )
@@ -20,7 +19,6 @@ type replicaSystem struct {
 	key, name string // These name the system in figures and flags, and in tables.
 	setup     string // how the system is configured
 	isRedis   bool
-	isFloor   bool // A system that is neither Redis nor the floor is Rescind.
 
 	clients int // how many users log out at once in measureNext; 0 means 1
 	start   startSystem
@@ -29,7 +27,7 @@ type replicaSystem struct {
 // startSystem starts the servers for the given number of replicas, if the system has any. They stop with f.
 type startSystem func(ctx context.Context, f *fixture.Fixture, replicas int) (*deployment, error)
 
-func (s replicaSystem) isRescind() bool { return !s.isRedis && !s.isFloor }
+func (s replicaSystem) isRescind() bool { return !s.isRedis }
 
 // deploy starts the system with n replicas.
 func (s replicaSystem) deploy(ctx context.Context, f *fixture.Fixture, n int) (*deployment, error) {
@@ -101,19 +99,9 @@ func replicaSystems(r *report.Result) []replicaSystem {
 			setup: "the replicas gossip, and keep their list in one server that syncs its writes",
 		},
 		{
-			key: "floor", name: "bare UDP", isFloor: true, start: startFloor,
-			setup: "the least that a Go program without a server can do; a logout is one plain datagram to each " +
-				"peer, and each peer acknowledges it; there is no encryption, heartbeat or repair",
-		},
-		{
 			key: "redis", name: "Redis", isRedis: true, start: onRedis(r, redisList),
 			setup: "one redis-server without persistence or TLS; a logout is SET and PUBLISH in one round trip; each " +
 				"replica has a go-redis client with default settings, and a subscriber that fills a map",
-		},
-		{
-			key: "redis_replicated", name: "Redis, replicated", isRedis: true, start: onRedis(r, replicatedList),
-			setup: "the same, with a second redis-server that replicates the first; a logout also waits for it, by " +
-				"WAIT 1 in the same round trip",
 		},
 	}
 }
@@ -175,8 +163,8 @@ func advertised(f *fixture.Fixture, args []string) ([]string, error) {
 	return append(args, "RESCIND_GOSSIP_ADVERTISE="+addr), err
 }
 
-// volatileRedisConfig keeps Redis from writing to disk, and lets a replica of it start to copy at once.
-var volatileRedisConfig = []string{"--appendonly", "no", "--save", "", "--repl-diskless-sync-delay", "0"}
+// volatileRedisConfig keeps Redis from writing to disk.
+var volatileRedisConfig = []string{"--appendonly", "no", "--save", ""}
 
 func onRedis(r *report.Result, list string) startSystem {
 	return func(ctx context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
@@ -192,17 +180,6 @@ func onRedis(r *report.Result, list string) startSystem {
 		}
 		d := &deployment{f: f, servers: []*fixture.Service{primary}}
 		d.nextArgs = func() ([]string, error) { return []string{list, addr}, nil }
-		if list != replicatedList {
-			return d, nil
-		}
-		host, port, _ := strings.Cut(addr, ":")
-		second, err := newRedisWith(ctx, f, append([]string{"--replicaof", host, port}, volatileRedisConfig...))
-		if err != nil {
-			return nil, err
-		}
-		d.servers = append(d.servers, second)
-		return d, measure.WaitUntil(ctx, func() bool {
-			return strings.Contains(client.Info(ctx, "replication").Val(), "state=online")
-		})
+		return d, nil
 	}
 }

@@ -28,7 +28,7 @@ const (
 
 func roundPrefix(n int, system string) string { return fmt.Sprintf("replicas.n%d.%s.", n, system) }
 
-// measureBare records the memory and the start-up time of replicas that open no list.
+// measureBare records the memory of a replica that opens no list.
 func (b *replicasBench) measureBare(ctx context.Context) error {
 	return fixture.With("", func(f *fixture.Fixture) error {
 		bare, err := startReplicas(ctx, f, [][]string{{noList}})
@@ -36,15 +36,7 @@ func (b *replicasBench) measureBare(ctx context.Context) error {
 			return err
 		}
 		b.r.Set("replicas.bare.resident_mb", residentMB(bare))
-		b.r.Set("replicas.bare.startup_s", bare[0].startup.Seconds())
-		if b.records == 0 {
-			return nil
-		}
-		bare, err = startReplicas(ctx, f, slices.Repeat([][]string{{noList}}, b.joining))
-		for _, p := range bare {
-			b.r.Set("replicas.bare.many_s", max(b.r.Figures["replicas.bare.many_s"], p.startup.Seconds()))
-		}
-		return err
+		return nil
 	})
 }
 
@@ -242,35 +234,6 @@ func (b *replicasBench) measureKill(ctx context.Context, s replicaSystem, d *dep
 	prefix := "replicas.kill." + s.key + "."
 	b.countLosses(s, prefix, calls, arrivals)
 	b.r.Set(prefix+"slowest_ms", slices.Max(delaysOf(after, nil, delayTimeout).acknowledged))
-	return nil
-}
-
-// measureJoins fills the list, and lets first one replica join, and then many at once. Meanwhile a running replica
-// checks tokens.
-func (b *replicasBench) measureJoins(ctx context.Context, s replicaSystem, d *deployment) error {
-	prefix, checking := "replicas.join."+s.key+".", d.replicas[0]
-	if err := checking.call("Fill", b.records, new(struct{})); err != nil {
-		return err
-	}
-	measure.Sleep(ctx, b.idle)
-	var calm, during []time.Duration
-	if err := checking.call("TimeChecks", b.duration, &calm); err != nil {
-		return err
-	}
-	one, err := d.join(ctx, 1, b.records)
-	if err != nil {
-		return err
-	}
-	checks := checking.client.Go("Replica.TimeChecks", b.duration, &during, nil)
-	many, err := d.join(ctx, b.joining, b.records)
-	if err := errors.Join(err, (<-checks.Done).Error); err != nil {
-		return err
-	}
-	during = during[:max(1, min(len(during), int(many.Seconds()*checkRate)))]
-	b.r.Set(prefix+"one_s", one.Seconds())
-	b.r.Set(prefix+"many_s", many.Seconds())
-	b.r.Set(prefix+"calm.p99_ms", measure.Millis(report.Quantile(calm, 0.99)))
-	b.r.Set(prefix+"during.p99_ms", measure.Millis(report.Quantile(during, 0.99)))
 	return nil
 }
 

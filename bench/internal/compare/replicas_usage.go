@@ -52,7 +52,6 @@ func (u fleetUsage) record(r *report.Result, prefix string, divisor float64) {
 		"cpu_ms":     u.replicaSeconds * 1000,
 	} {
 		r.Set(prefix+name, total/divisor)
-		r.Better[prefix+name] = report.Lower
 	}
 }
 
@@ -105,4 +104,14 @@ func udpCounter(table, name string) (value float64, err error) {
 		}
 	}
 	return 0, fmt.Errorf("the kernel has no counter %s for UDP", name)
+}
+
+func loopbackBytes() (bytes float64, err error) {
+	table, err := os.ReadFile("/proc/net/dev")
+	if err != nil {
+		return 0, fmt.Errorf("measuring traffic needs Linux: %w", err)
+	}
+	_, counters, _ := strings.Cut(string(table), " lo:")
+	_, err = fmt.Sscan(counters, &bytes)
+	return bytes, err
 }

@@ -1,6 +1,6 @@
 package compare
 
-// This file has bench services, in which one service logs users out and several others verify its tokens.
+// This file has lab services, in which one service logs users out and several others verify its tokens.
 
 import (
 	"context"
@@ -15,9 +15,9 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// servicesBench is one run of bench services. It takes the rounds, the slice and the tokens from comparison.
+// servicesBench is one run of lab services.
 type servicesBench struct {
-	comparison
+	r         *report.Result
 	requests  int
 	rate      int
 	followers int
@@ -66,9 +66,6 @@ func (b *servicesBench) parse(args []string) error {
 	fs.IntVar(&b.records, "records", 1_000_000, "revocations at a reconnect, which is also measured with a tenth of them")
 	fs.IntVar(&b.bans, "bans", 1000, "users who are banned one after the other")
 	fs.DurationVar(&b.idle, "idle", 10*time.Second, "how long idle followers are watched")
-	fs.IntVar(&b.tokens, "tokens", 1000, "users whose tokens are checked")
-	fs.IntVar(&b.rounds, "rounds", 7, "rounds of checks; the table shows medians")
-	fs.DurationVar(&b.slice, "slice", 50*time.Millisecond, "how long each system checks tokens in a round")
 	b.r.Quick(fs, "1,000 requests, 100 bans, 20 followers and 20,000 records", func() {
 		b.requests = 1000
 		b.bans = 100
@@ -80,8 +77,8 @@ func (b *servicesBench) parse(args []string) error {
 		return err
 	}
 
-	hasCounts := min(b.requests, b.followers, b.records, b.bans, b.tokens, b.rounds) > 0
-	if !hasCounts || b.rate < 2 || min(b.idle, b.slice) <= 0 {
+	hasCounts := min(b.requests, b.followers, b.records, b.bans) > 0
+	if !hasCounts || b.rate < 2 || b.idle <= 0 {
 		return errors.New("use positive values, and a --rate of at least 2")
 	}
 	return nil
@@ -90,11 +87,10 @@ func (b *servicesBench) parse(args []string) error {
 // compare runs the trials in which all systems take part.
 func (b *servicesBench) compare(ctx context.Context, f *fixture.Fixture) error {
 	b.client = &appClient{signer: b.signer}
-	b.client.users.Store(int64(b.tokens))
 	b.client.http = http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: b.rate}, Timeout: time.Minute}
 	defer b.client.http.CloseIdleConnections()
 
-	starts := []startServices{b.startFollowers, b.startAlone, b.startLookUps, b.startSyncedLookUps, b.startWatchers}
+	starts := []startServices{b.startFollowers, b.startLookUps, b.startSyncedLookUps, b.startWatchers}
 	for _, start := range starts {
 		s, err := start(ctx, f)
 		if err != nil {
@@ -107,7 +103,7 @@ func (b *servicesBench) compare(ctx context.Context, f *fixture.Fixture) error {
 	}
 
 	// Each of these trials adds nodes, which stop before the next one.
-	for _, trial := range []func(context.Context, *fixture.Fixture) error{b.compareChecks, b.compareBans, b.measureCrowd} {
+	for _, trial := range []func(context.Context, *fixture.Fixture) error{b.compareBans, b.measureCrowd} {
 		if err := fixture.With("", func(f *fixture.Fixture) error { return trial(ctx, f) }); err != nil {
 			return err
 		}

@@ -1,6 +1,6 @@
 package compare
 
-// This file has the trials of bench services that strain the login service: a loop of bans, and many followers.
+// This file has the trials of lab services that strain the login service: a loop of bans, and many followers.
 
 import (
 	"context"
@@ -36,8 +36,6 @@ func (b *servicesBench) compareBans(ctx context.Context, f *fixture.Fixture) err
 		}
 		record(s.name, s.key+".bans_s", time.Since(began).Seconds())
 	}
-	ratio := b.r.Figures["services.rescind.bans_s"] / b.r.Figures["services.redis_sync.bans_s"]
-	record("Rescind, times as long", "rescind.bans_ratio", ratio)
 	return nil
 }
 

@@ -1,6 +1,6 @@
 package compare
 
-// This file has the trial of bench services that measures what followers cost the network and the database. All nodes
+// This file has the trial of lab services that measures what followers cost the network and the database. All nodes
 // run in the benchmark's process.
 
 import (

@@ -1,6 +1,6 @@
 package compare
 
-// This file has the trial of bench services that sends the next requests right after each logout, over HTTP.
+// This file has the trial of lab services that sends the next requests right after each logout, over HTTP.
 
 import (
 	"cmp"
@@ -51,7 +51,7 @@ func (b *servicesBench) compareNextRequests(ctx context.Context) error {
 		Caption: fmt.Sprintf("%d login replicas take %d logouts a second, unless the row says otherwise. After each, "+
 			"the user asks %d other processes at once. A busy service also serves %d clients with %v of work for each "+
 			"request. Rescind's login replicas have PostgreSQL and gossip. One more follower, in the benchmark's "+
-			"process, makes the further checks. Without followers, the requests go to the login replicas. Redis syncs "+
+			"process, makes the further checks. Redis syncs "+
 			"every second unless the row says otherwise, and NATS is one server with its defaults.",
 			loginReplicas, b.rate/2, serviceReplicas, busyClients, busyWork),
 	}
@@ -67,17 +67,7 @@ func (b *servicesBench) compareNextRequests(ctx context.Context) error {
 	measure.Sleep(ctx, settleFor)
 	err := steps.Run(ctx)
 	b.r.Grid(grid)
-	b.compareLogouts()
 	return err
-}
-
-// compareLogouts divides the median logout with followers by that of the alternatives.
-func (b *servicesBench) compareLogouts() {
-	record := b.r.List("A logout with followers takes this many times as long, at p50", "services.rescind.")
-	for _, s := range b.systems[1:] {
-		ratio := b.r.Figures["services.rescind.idle.p50_ms"] / b.r.Figures["services."+s.key+".idle.p50_ms"]
-		record(s.name, "ratio."+s.key, ratio)
-	}
 }
 
 func (b *servicesBench) measureNext(ctx context.Context, s *serviceSystem, load serviceLoad) (err error) {
@@ -115,7 +105,6 @@ func (b *servicesBench) measureNext(ctx context.Context, s *serviceSystem, load 
 	b.r.Set(prefix+"calls", float64(logouts))
 	b.r.Set(prefix+"requests", float64(logouts*(len(s.services)+len(s.crowd))))
 	b.r.Set(prefix+"passed", float64(passed.Load()))
-	b.r.Better[prefix+"passed"] = report.Lower
 	b.r.Set(prefix+"p50_ms", report.Median(answers))
 	b.r.Set(prefix+"p99_ms", report.Quantile(answers, 0.99))
 	if s.waits != nil {

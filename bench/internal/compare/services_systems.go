@@ -1,6 +1,6 @@
 package compare
 
-// This file starts the systems of bench services.
+// This file starts the systems of lab services.
 
 import (
 	"context"
@@ -32,11 +32,9 @@ const (
 // serviceSystem is a running system. Each of its replicas is a process.
 type serviceSystem struct {
 	key, name        string
-	client           string   // A service imports this package.
 	logins, services []string // These are the replicas' addresses for HTTP.
 
-	// One more service runs in the benchmark's process, where its checks can be timed.
-	app       app
+	// With Rescind, one more follower runs in the benchmark's process.
 	isRevoked func(ctx context.Context, session string) (bool, error)
 	waits     func() uint64 // The function is nil unless checks can wait for a lease.
 	ban       func(ctx context.Context, user string) error
@@ -75,7 +73,7 @@ func (b *servicesBench) startApps(
 	return addrs, err
 }
 
-// startLogins starts login replicas with gossip. They listen for followers at the addresses parents, if there are any.
+// startLogins starts login replicas with gossip. They listen for followers at the addresses parents.
 func (b *servicesBench) startLogins(
 	ctx context.Context, f *fixture.Fixture, db *database, parents []string,
 ) ([]string, error) {
@@ -84,11 +82,8 @@ func (b *servicesBench) startLogins(
 		return nil, err
 	}
 	return b.startApps(ctx, f, loginReplicas, func(i int) []string {
-		args := slices.Concat([]string{rescindList, "RESCIND_GOSSIP_BIND=" + gossip[i]}, db.environ)
-		if parents != nil {
-			args = append(args, "RESCIND_FOLLOW_LISTEN="+parents[i])
-		}
-		return args
+		own := []string{rescindList, "RESCIND_GOSSIP_BIND=" + gossip[i], "RESCIND_FOLLOW_LISTEN=" + parents[i]}
+		return slices.Concat(own, db.environ)
 	})
 }
 
@@ -145,17 +140,13 @@ func (b *servicesBench) startFollowers(ctx context.Context, f *fixture.Fixture) 
 }
 
 // addLocalFollower opens the service of s that runs in the benchmark's process.
-func (b *servicesBench) addLocalFollower(
-	ctx context.Context, f *fixture.Fixture, s *serviceSystem, variables ...string,
-) error {
-	g, err := openFollowGuard(ctx, f, b.signer, append(b.login.followerVariables(), variables...))
+func (b *servicesBench) addLocalFollower(ctx context.Context, f *fixture.Fixture, s *serviceSystem) error {
+	g, err := openFollowGuard(ctx, f, b.signer, b.login.followerVariables())
 	if err != nil {
 		return err
 	}
 	node := g.Node().(interface{ Status() follower.Status })
 
-	s.client = "rescind/guard/followguard"
-	s.app = appOf(g)
 	s.waits = func() uint64 { return node.Status().Waits }
 	s.isRevoked = func(_ context.Context, session string) (bool, error) {
 		return g.Node().Check(tokenOfSession(session)) != rescind.Valid, nil
@@ -165,20 +156,6 @@ func (b *servicesBench) addLocalFollower(
 
 func tokenOfSession(session string) rescind.Token {
 	return rescind.Token{Issuer: guard.DefaultIssuer, Subject: "user", Session: session}
-}
-
-// startAlone starts a login service without followers. Its replicas also take the next requests.
-func (b *servicesBench) startAlone(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error) {
-	db, err := newDatabase(ctx, f, b.r)
-	if err != nil {
-		return nil, err
-	}
-	s := &serviceSystem{key: "alone", name: "Rescind without followers"}
-	if s.logins, err = b.startLogins(ctx, f, db, nil); err != nil {
-		return nil, err
-	}
-	s.services = slices.Repeat(s.logins, serviceReplicas)[:serviceReplicas]
-	return s, nil
 }
 
 func (b *servicesBench) startLookUps(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error) {
@@ -203,9 +180,8 @@ func (b *servicesBench) startWithRedis(
 	client := newRedisClient(f, redis.Addr)
 	noteRedisVersion(ctx, b.r, client)
 
-	s.client = "github.com/redis/go-redis/v9"
 	s.ban = redisKeys{client: client}.revoke
-	return b.startAlike(ctx, f, s, redisKeys{client: client}, lookUpList, redis.Addr)
+	return b.startAlike(ctx, f, s, lookUpList, redis.Addr)
 }
 
 func (b *servicesBench) startWatchers(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error) {
@@ -222,18 +198,14 @@ func (b *servicesBench) startWatchers(ctx context.Context, f *fixture.Fixture) (
 	if err != nil {
 		return nil, fmt.Errorf("create the bucket: %w", err)
 	}
-	watcher, err := watchBucket(ctx, f, addrs)
-	if err != nil {
-		return nil, err
-	}
 
-	s := &serviceSystem{key: "nats", name: "NATS KV watch", client: "github.com/nats-io/nats.go/jetstream"}
-	return s, b.startAlike(ctx, f, s, watcher, watchedList, addrs[0])
+	s := &serviceSystem{key: "nats", name: "NATS KV watch"}
+	return s, b.startAlike(ctx, f, s, watchedList, addrs[0])
 }
 
 // startAlike starts the replicas of a system whose login service has the same list as the other services.
 func (b *servicesBench) startAlike(
-	ctx context.Context, f *fixture.Fixture, s *serviceSystem, local denylist, list ...string,
+	ctx context.Context, f *fixture.Fixture, s *serviceSystem, list ...string,
 ) error {
 	addrs, err := b.startApps(ctx, f, loginReplicas+serviceReplicas, func(int) []string { return list })
 	if err != nil {
@@ -241,8 +213,6 @@ func (b *servicesBench) startAlike(
 	}
 	s.logins = addrs[:loginReplicas]
 	s.services = addrs[loginReplicas:]
-	s.app = denylistApp(b.signer, local)
-	s.isRevoked = local.revoked
 	return nil
 }
 

@@ -1,6 +1,6 @@
 package compare
 
-// This file has the two ways to keep sessions that bench sessions compares.
+// This file has the two ways to keep sessions that lab sessions compares.
 
 import (
 	"context"
@@ -26,6 +26,11 @@ const (
 	clientDevice   = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) " +
 		"Chrome/140.0.0.0 Safari/537.36"
 )
+
+var errNoSession = errors.New("the session is not there")
+
+// userSession is what a client has of its session.
+type userSession struct{ id, access, refresh string }
 
 // sessionKeeper keeps each session in one row of a table.
 type sessionKeeper interface {

@@ -1,6 +1,6 @@
 package compare
 
-// This file has the operations that bench sessions times.
+// This file has the operations that lab sessions times.
 
 import (
 	"context"
@@ -41,25 +41,21 @@ func (b *sessionsBench) operations(ctx context.Context) []operation {
 	inDatabase := func(key, name string, call func() error) operation {
 		return operation{key: key, name: name, batches: b.calls, batchSize: 1, call: call}
 	}
-	guarded := appOf(b.small.guard)
+	guarded := appOf(b.managed.guard)
 	lookingUp := denylistApp(b.signer, b.table)
 
 	return []operation{
-		inMemory("request.own", "request, the application's token", requests(guarded, b.table.clients)),
-		inMemory("request.rescind", "request, a session's token", requests(guarded, b.small.clients)),
+		inMemory("request.rescind", "request, a session's token", requests(guarded, b.managed.clients)),
 		inDatabase("request.table", "request, a look-up in the table", requests(lookingUp, b.table.clients)),
 
-		inDatabase("login.table", "login, the table", logins(ctx, b.table, b.smallRows)),
-		inDatabase("login.rescind", "login, Rescind", logins(ctx, b.small, b.smallRows)),
-		inDatabase("login.counting", "login, the table, counting devices", countingLogins(ctx, b.table, b.smallRows)),
+		inDatabase("login.table", "login, the table", logins(ctx, b.table, b.rows)),
+		inDatabase("login.rescind", "login, Rescind", logins(ctx, b.managed, b.rows)),
 
 		inDatabase("refresh.table", "refresh, the table", refreshes(ctx, b.table, b.table.clients)),
-		inDatabase("refresh.rescind", "refresh, Rescind", refreshes(ctx, b.small, b.small.clients)),
-		inDatabase("refresh.large", "refresh, Rescind, large table", refreshes(ctx, b.large, b.large.clients)),
+		inDatabase("refresh.rescind", "refresh, Rescind", refreshes(ctx, b.managed, b.managed.clients)),
 
-		inDatabase("list.table", "list, the table", lists(ctx, b.table, b.smallRows)),
-		inDatabase("list.rescind", "list, Rescind", lists(ctx, b.small, b.smallRows)),
-		inDatabase("list.large", "list, Rescind, large table", lists(ctx, b.large, b.largeRows)),
+		inDatabase("list.table", "list, the table", lists(ctx, b.table, b.rows)),
+		inDatabase("list.rescind", "list, Rescind", lists(ctx, b.managed, b.rows)),
 	}
 }
 
@@ -87,18 +83,6 @@ func requests(a app, clients []userSession) func() error {
 func logins(ctx context.Context, keeper sessionKeeper, rows int) func() error {
 	return func() error {
 		_, err := keeper.login(ctx, randomUser(rows))
-		return err
-	}
-}
-
-// countingLogins is like logins, but then reads the user's sessions. A limit on devices needs at least that.
-func countingLogins(ctx context.Context, keeper sessionKeeper, rows int) func() error {
-	return func() error {
-		user := randomUser(rows)
-		if _, err := keeper.login(ctx, user); err != nil {
-			return err
-		}
-		_, err := keeper.list(ctx, user)
 		return err
 	}
 }

@@ -1,6 +1,6 @@
 package compare
 
-// This file starts the server and the guards of bench sessions, and fills their tables.
+// This file starts the server and the guards of lab sessions, and fills their tables.
 
 import (
 	"context"
@@ -64,7 +64,7 @@ func randomUser(rows int) string {
 	return fmt.Sprint("user-", rand.IntN(rows/sessionsPerUser)) // #nosec G404 -- it only spreads the load
 }
 
-// setUp starts the server, and fills the three tables. Everything closes with f.
+// setUp starts the server, and fills both tables. Everything closes with f.
 func (b *sessionsBench) setUp(ctx context.Context, f *fixture.Fixture) (err error) {
 	if b.signer, err = fixture.NewSigner("HS256"); err != nil {
 		return err
@@ -75,16 +75,12 @@ func (b *sessionsBench) setUp(ctx context.Context, f *fixture.Fixture) (err erro
 	f.Defer(b.server.Stop)
 
 	var steps report.Steps
-	steps.Add("fill the large table", func() (err error) {
-		b.large, err = b.newManaged(ctx, f, b.largeRows)
-		return err
-	})
-	steps.Add("fill the small table", func() (err error) {
-		b.small, err = b.newManaged(ctx, f, b.smallRows)
+	steps.Add("fill Rescind's table", func() (err error) {
+		b.managed, err = b.newManaged(ctx, f, b.rows)
 		return err
 	})
 	steps.Add("fill the hand-written table", func() (err error) {
-		b.table, err = b.newPlain(ctx, f, b.smallRows)
+		b.table, err = b.newPlain(ctx, f, b.rows)
 		return err
 	})
 	return steps.Run(ctx)

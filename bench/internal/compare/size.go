@@ -1,6 +1,6 @@
 package compare
 
-// This file has bench size, which builds one small API with and without Rescind.
+// This file has lab size, which builds one small API with and without Rescind.
 
 import (
 	"bytes"

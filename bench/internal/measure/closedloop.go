@@ -2,7 +2,6 @@ package measure
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
@@ -35,20 +34,12 @@ func (t Latencies) MS(percent float64) float64 { return t.NS(percent) / 1e6 }
 type ClosedLoop struct {
 	Callers  int
 	Duration time.Duration
-	Helpers  []int // other processes whose CPU time counts, by process ID
 }
-
-// ErrDone ends a caller of a ClosedLoop early, without failing the loop.
-var ErrDone = errors.New("nothing is left to do")
 
 // Throughput is the result of a ClosedLoop.
 type Throughput struct {
 	Latencies
 	PerSecond float64
-
-	// PerCore is the number of calls per second of CPU time. Other load on the machine does not lower it.
-	// It is 0 if the system does not report CPU time.
-	PerCore float64
 }
 
 // Run runs the loop. It passes call the caller's number and the count of that caller's earlier calls. Every caller
@@ -58,27 +49,23 @@ func (l ClosedLoop) Run(ctx context.Context, call func(caller, i int) error) (Th
 	for caller := range times {
 		times[caller] = NewLatencies()
 	}
-	before, start := CPUTime(l.Helpers...), time.Now()
+	start := time.Now()
 	err := Parallel(ctx, l.Callers, l.Callers, func(caller int) error {
 		for i := 0; i == 0 || time.Since(start) < l.Duration && ctx.Err() == nil; i++ {
 			began := time.Now()
-			if err := call(caller, i); errors.Is(err, ErrDone) {
-				break
-			} else if err != nil {
+			if err := call(caller, i); err != nil {
 				return err
 			}
 			times[caller].Add(time.Since(began))
 		}
 		return nil
 	})
-	took, worked := time.Since(start), CPUTime(l.Helpers...)-before
+	took := time.Since(start)
 	t := Throughput{Latencies: times[0]}
 	for _, more := range times[1:] {
 		t.Merge(more.Histogram)
 	}
-	if t.PerSecond = float64(t.TotalCount()) / took.Seconds(); worked > 0 {
-		t.PerCore = float64(t.TotalCount()) / worked.Seconds()
-	}
+	t.PerSecond = float64(t.TotalCount()) / took.Seconds()
 	return t, err
 }
 
@@ -88,21 +75,17 @@ func (l ClosedLoop) Sample(ctx context.Context, r *report.Result, prefix string,
 	if err != nil {
 		return err
 	}
-	for i, value := range []float64{t.PerSecond, t.PerCore, t.MS(50), t.MS(99)} {
+	for i, value := range []float64{t.PerSecond, t.MS(50), t.MS(99)} {
 		r.Sample(prefix+ThroughputColumns[i][1], value)
 	}
 	return nil
 }
 
 // ThroughputColumns lists the figures that ClosedLoop.Sample records.
-var ThroughputColumns = []report.Label{
-	{"per second", "per_second"}, {"per core and second", "per_core"}, {"p50 ms", "p50_ms"}, {"p99 ms", "p99_ms"},
-}
+var ThroughputColumns = []report.Label{{"per second", "per_second"}, {"p50 ms", "p50_ms"}, {"p99 ms", "p99_ms"}}
 
-// CPUTime returns the CPU time of this process, excluding its children, plus that of the other processes, including
-// their children. It returns 0 if the system does not report CPU time.
-func CPUTime(others ...int) time.Duration {
+// CPUTime returns the CPU time of this process without its children, or 0 if the system does not report it.
+func CPUTime() time.Duration {
 	own, _ := proc.Own()
-	theirs, _ := proc.CPU(others...)
-	return own + theirs
+	return own
 }

@@ -13,7 +13,7 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// consumeBench is one run of bench consume.
+// consumeBench is one run of lab consume.
 type consumeBench struct {
 	pairs              int // tokens used on both nodes, for each gap
 	measure.ClosedLoop     // of each measurement of throughput
@@ -35,7 +35,7 @@ type doubleResult struct {
 	measured       []float64 // gaps between the calls, in ms
 }
 
-// RunConsume runs bench consume.
+// RunConsume runs lab consume.
 func RunConsume(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("consume", flag.ContinueOnError)
 	s := consumeBench{}
@@ -106,7 +106,7 @@ func (s consumeBench) rates(ctx context.Context, r *report.Result) error {
 		Caption: "Mode strict uses the embedded server with one replica, and each write is synced.",
 	}
 	var steps report.Steps
-	for _, buckets := range []int{0, 1, 4, 16} {
+	for _, buckets := range []int{0, 4} {
 		name, prefix := fmt.Sprintf("strict, %d buckets", buckets), fmt.Sprintf("consume.strict.b%d.", buckets)
 		if buckets == 0 {
 			name, prefix = "available", "consume.available."

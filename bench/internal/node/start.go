@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"sync"
 	"time"
 
 	"rescind"
@@ -21,39 +19,32 @@ import (
 	"rescind/cluster"
 )
 
-// startBench is one run of bench start.
+// startBench is one run of lab start.
 type startBench struct {
 	*report.Result
-	rounds   int
-	rate     int
-	profiles string
+	rounds int
 }
 
-// RunStart runs bench start. Each start happens in a new process, so that the process's peak memory is that of the
+// RunStart runs lab start. Each start happens in a new process, so that the process's peak memory is that of the
 // start.
 func RunStart(ctx context.Context, args []string, result *report.Result) error {
 	fs := flag.NewFlagSet("start", flag.ContinueOnError)
 	r, sizes := &startBench{Result: result}, report.Numbers{1_000_000, 10_000_000}
 	fs.Var(&sizes, "records", "`numbers` of live revocations, separated by commas")
 	fs.IntVar(&r.rounds, "rounds", 9, "rounds; the tables show the median of each figure")
-	fs.IntVar(&r.rate, "rate", 0, "revocations a second that the peer accepts meanwhile")
-	fs.StringVar(&r.profiles, "profiles", "", "write a CPU profile of each kind of start into this `directory`")
 	dir := fs.String("dir", os.TempDir(), "directory on the disk to measure")
 	r.Quick(fs, "five rounds, at full size", func() { r.rounds = 5 })
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
 	sizesValid := len(sizes) > 0 && sizes.Within(1, 1_000_000_000)
-	if r.rounds < 1 || r.rate < 0 || !sizesValid {
-		return errors.New("use at least 1 round, a rate of 0 or more, and 1 to 1,000,000,000 records")
+	if r.rounds < 1 || !sizesValid {
+		return errors.New("use at least 1 round, and 1 to 1,000,000,000 records")
 	}
 	r.Title = "Start and join"
 	r.Note("The time is from opening a node until it is ready and holds everything. Its files are in the page " +
-		"cache, and its peer shares the processors. Merging alone puts as many records into an empty set, in one " +
-		"goroutine. The peak is how far the resident memory of the process rose meanwhile.")
-	if r.rate > 0 {
-		r.Note(fmt.Sprintf("The peer accepts %d revocations a second, so its set grows from round to round.", r.rate))
-	}
+		"cache, and its peer shares the processors. The peak is how far the " +
+		"resident memory of the process rose meanwhile.")
 	for _, n := range sizes {
 		if err := fixture.With(*dir, func(f *fixture.Fixture) error { return r.measure(ctx, f, n) }); err != nil {
 			return fmt.Errorf("%d records: %w", n, err)
@@ -73,10 +64,7 @@ func (r *startBench) measure(ctx context.Context, f *fixture.Fixture, n int) err
 		size = fmt.Sprint(n/1_000_000, "M")
 	}
 	g := report.Grid{Title: report.Number(float64(n)) + " live revocations", Prefix: "*."}
-	g.Columns = []report.Label{
-		{"s", "s"}, {"times merging", "ratio.merge"}, {"CPU s", "cpu_s"},
-		{"set, MB", "set_mb"}, {"peak, MB", "peak_mb"}, {"times the set", "peak.ratio.set"},
-	}
+	g.Columns = []report.Label{{"s", "s"}, {"CPU s", "cpu_s"}, {"set, MB", "set_mb"}, {"peak, MB", "peak_mb"}}
 	var steps report.Steps
 	add := func(name, figure string, o startSpec) {
 		o.Records, o.Temp = n, f.Dir
@@ -86,35 +74,9 @@ func (r *startBench) measure(ctx context.Context, f *fixture.Fixture, n int) err
 	add("Rescind, from its disk", "start.disk.", startSpec{DataDir: own})
 	add("Rescind, a new member", "join.", startSpec{Seed: peer.GossipAddr()})
 	add("Rescind, a new follower", "join.follower.", startSpec{Parent: peer.FollowAddr()})
-	add("merging alone", "start.merge.", startSpec{})
-	err = r.whileBusy(ctx, peer, steps.Rounds(r.rounds).Run)
-	for _, row := range g.Rows {
-		r.Ratio(row[1]+".ratio.merge", row[1]+".s", "start.merge."+size+".s", report.Lower)
-		r.Ratio(row[1]+".peak.ratio.set", row[1]+".peak_mb", row[1]+".set_mb", report.Lower)
-	}
+	err = steps.Rounds(r.rounds).Run(ctx)
 	r.Grid(g)
 	return err
-}
-
-// whileBusy calls f while peer accepts revocations at r.rate. A failed revocation cancels f.
-func (r *startBench) whileBusy(ctx context.Context, peer *cluster.Node, f func(context.Context) error) error {
-	if r.rate == 0 {
-		return f(ctx)
-	}
-	ctx, stop := context.WithCancelCause(ctx)
-	var writing sync.WaitGroup
-	defer writing.Wait()
-	defer stop(nil)
-	writing.Go(func() {
-		_, err := measure.OpenLoop(ctx, r.rate, math.MaxInt32, func(i int, _ time.Time) {
-			if err := fixture.Revoke(ctx, peer, fmt.Sprint("busy-", i)); err != nil {
-				stop(fmt.Errorf("revoke at the peer: %w", err))
-			}
-		})
-		stop(err)
-	})
-	err := f(ctx)
-	return cmp.Or(context.Cause(ctx), err)
 }
 
 // prepareSource writes n revocations to the data directory dir, and returns a node that has started from a copy of it.
@@ -154,9 +116,6 @@ func spreadExpiry(now time.Time, i, n int) time.Time {
 
 // sample runs one start in a new process, and records its figures as one round.
 func (r *startBench) sample(ctx context.Context, name string, o startSpec) error {
-	if r.profiles != "" {
-		o.Profile = filepath.Join(r.profiles, name+".pprof")
-	}
 	text, err := json.Marshal(o)
 	if err != nil {
 		return err

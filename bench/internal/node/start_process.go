@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime/pprof"
 	"time"
 
 	"rescind"
@@ -15,22 +14,18 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/cluster"
-	"rescind/filter"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/replica"
 )
 
-// startSpec tells a process where to load its revocations from. If DataDir, Seed and Parent are all empty, the process
-// only merges records into a set, as a baseline.
+// startSpec tells a process where to load its revocations from. One of DataDir, Seed and Parent is set.
 type startSpec struct {
 	Records int
 	DataDir string // a data directory with the revocations
 	Seed    string // a member to join
 	Parent  string // a member to follow
 	Temp    string // a directory
-	Profile string // a file for a CPU profile; empty: none
 }
 
 // startTimeout is how long a start may take.
@@ -41,23 +36,12 @@ const startTimeout = 30 * time.Minute
 func RunStartNode(ctx context.Context, args []string, _ *report.Result) error {
 	var o startSpec
 	if len(args) != 1 || json.Unmarshal([]byte(args[0]), &o) != nil {
-		return errors.New("only bench start starts this command")
+		return errors.New("only lab start starts this command")
 	}
 	replica.TuneForStart() // as rescind serve does
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	return fixture.With(o.Temp, func(f *fixture.Fixture) error {
-		if o.Profile != "" {
-			file, err := os.Create(o.Profile)
-			if err != nil {
-				return err
-			}
-			f.DeferErr(file.Close)
-			if err := pprof.StartCPUProfile(file); err != nil {
-				return err
-			}
-			defer pprof.StopCPUProfile()
-		}
 		resident, worked, began := report.ProcBytes("self/status", "VmRSS"), measure.CPUTime(), time.Now()
 		held, setBytes, err := o.open(ctx, f)
 		if err != nil || held < o.Records {
@@ -74,8 +58,7 @@ func RunStartNode(ctx context.Context, args []string, _ *report.Result) error {
 
 // open returns when the node is ready.
 func (o startSpec) open(ctx context.Context, f *fixture.Fixture) (held, setBytes int, err error) {
-	switch {
-	case o.Parent != "":
+	if o.Parent != "" {
 		key := stream.DeriveKeys(fixture.ClusterKey, "rescind").FollowerText()
 		node, err := follower.Open(ctx, follower.Config{Parents: []string{o.Parent}, Key: key, Logger: fixture.Quiet})
 		if err != nil {
@@ -84,24 +67,13 @@ func (o startSpec) open(ctx context.Context, f *fixture.Fixture) (held, setBytes
 		f.DeferErr(node.Close)
 		s := node.Status()
 		return s.Revocations[rescind.ScopeJTI], s.Filter.Bytes, nil
-	case o.DataDir != "" || o.Seed != "":
-		node, err := f.OpenNode(ctx, o.configure)
-		if err != nil {
-			return 0, 0, err
-		}
-		s := node.Status()
-		return s.Total, s.Filter.Bytes, nil
 	}
-	set, now := filter.New(filter.Options{}), time.Now()
-	for i := range o.Records {
-		hi, lo := measure.Scramble(uint64(i)), measure.Scramble(^uint64(i))
-		set.Merge(rescind.Record{
-			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, hi, lo),
-			IssuedBefore: rescind.Ever,
-			ExpiresAt:    rescind.MillisOf(spreadExpiry(now, i, o.Records)),
-		})
+	node, err := f.OpenNode(ctx, o.configure)
+	if err != nil {
+		return 0, 0, err
 	}
-	return set.Len(), set.Stats().Bytes, nil
+	s := node.Status()
+	return s.Total, s.Filter.Bytes, nil
 }
 
 func (o startSpec) configure(cfg *cluster.Config) {

@@ -103,9 +103,9 @@ func (c *command) flags() *flag.FlagSet {
 	c.Flags(fs)
 	c.network.Flags(fs, "with --quick: ")
 	for name, usage := range map[string]string{
-		"rate":     fmt.Sprintf("logouts a second: %d with --api, %d with --quick, or else", gentleRate, quickRate),
+		"rate":     fmt.Sprintf("logouts a second; the default is %d with --api, and %d with --quick", gentleRate, quickRate),
 		"rounds":   "rounds; --api pools them, and otherwise a figure is their median",
-		"warm-up":  "how long to log out before measuring: not at all with --api, and otherwise",
+		"warm-up":  "how long to log out before measuring; the default is 0 with --api",
 		"time-out": "how long a token may still work before the run fails, and the wait for an API's start",
 	} {
 		fs.Lookup(name).Usage = usage
@@ -115,15 +115,13 @@ func (c *command) flags() *flag.FlagSet {
 	fs.IntVar(&c.IDBytes, "id-bytes", 0, "in this process: length of the identifiers; 0: the shortest")
 	fs.StringVar(&c.scopeList, "scopes", "jti=1", "by which scopes tokens are revoked, with weights: jti=8,sid=1,sub=1")
 	fs.BoolVar(&c.alternatives, "rivals", true,
-		"in this process: also alternatives, bursts, lost messages, other sizes and rates")
+		"in this process: also bare transports, bursts and lost messages")
 	fs.StringVar(&c.transportList, "carriers", "gossip,nats,both", "the transports of the nodes that the bench starts")
 
 	c.burst = 10 * time.Second
 	c.drops = 40
-	c.sizes = []int{2, 5, 10, 20, 40}
-	c.rates = []int{50, 200, 1000, 5000}
-	const quick = "five short rounds, or 20 logouts with --api; with --rivals, --scopes or --id-bytes, among members " +
-		"instead of API replicas"
+	const quick = "run five short rounds on API replicas, or 20 logouts with --api. With --rivals, --scopes or " +
+		"--id-bytes, measure nodes with disks in this process instead"
 	c.r.Quick(fs, quick, c.shorten)
 	return fs
 }
@@ -134,8 +132,6 @@ func (c *command) shorten() {
 	c.WarmUp = 200 * time.Millisecond
 	c.burst = 2 * time.Second
 	c.drops = 8
-	c.sizes = []int{10}
-	c.rates = []int{1000}
 }
 
 func (c *command) parse(args []string) (err error) {

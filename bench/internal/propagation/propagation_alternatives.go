@@ -1,26 +1,20 @@
 package propagation
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
-	"io"
 	"net"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/hashicorp/memberlist"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
 
 	"rescind/bench/internal/fixture"
-	"rescind/bench/internal/measure"
 )
 
 // alternativeMessage is the size of the alternatives' messages, which is that of an unencrypted revocation.
@@ -158,64 +152,3 @@ func bareUDP(_ context.Context, f *fixture.Fixture, nodes int, receive func(int,
 		return err
 	}, nil
 }
-
-// plainMemberlist broadcasts by memberlist's own queue, at its default LAN settings.
-func plainMemberlist(ctx context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (sender, error) {
-	var members []*plainMember
-	var lists []*memberlist.Memberlist
-	var addrs []string
-	for i := range nodes {
-		cfg, m := memberlist.DefaultLANConfig(), &plainMember{receive: func(msg []byte) { receive(i, msg) }}
-		m.RetransmitMult, m.NumNodes = cfg.RetransmitMult, func() int { return nodes }
-		cfg.Name = fmt.Sprint("plain-", i)
-		cfg.Delegate = m
-		cfg.LogOutput = io.Discard
-		cfg.BindAddr = "127.0.0.1"
-		cfg.BindPort = 0
-		cfg.AdvertisePort = 0
-		list, err := memberlist.Create(cfg)
-		if err != nil {
-			return nil, err
-		}
-		f.DeferErr(list.Shutdown)
-		members = append(members, m)
-		lists = append(lists, list)
-		addrs = append(addrs, list.LocalNode().Address())
-		if _, err := list.Join(addrs); err != nil {
-			return nil, err
-		}
-	}
-	incomplete := func(l *memberlist.Memberlist) bool { return l.NumMembers() < nodes }
-	err := measure.WaitUntil(ctx, func() bool { return !slices.ContainsFunc(lists, incomplete) })
-	return func(from int, msg []byte) error {
-		members[from].NotifyMsg(msg)
-		return nil
-	}, err
-}
-
-// plainMember passes on what is new to it, as users of memberlist's queue do.
-type plainMember struct {
-	memberlist.TransmitLimitedQueue
-	receive func([]byte)
-	seen    sync.Map
-}
-
-// NotifyMsg and the methods below implement memberlist.Delegate.
-func (m *plainMember) NotifyMsg(msg []byte) {
-	if _, known := m.seen.LoadOrStore(string(msg), true); !known {
-		m.receive(msg)
-		m.QueueBroadcast(plainMessage(bytes.Clone(msg)))
-	}
-}
-
-func (*plainMember) NodeMeta(int) []byte           { return nil }
-func (*plainMember) LocalState(bool) []byte        { return nil }
-func (*plainMember) MergeRemoteState([]byte, bool) {}
-
-// plainMessage is a message that replaces no other.
-type plainMessage []byte
-
-func (m plainMessage) Message() []byte                     { return m }
-func (plainMessage) Invalidates(memberlist.Broadcast) bool { return false }
-func (plainMessage) UniqueBroadcast()                      {}
-func (plainMessage) Finished()                             {}

@@ -12,16 +12,6 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// These constants describe the large cluster without a broker.
-const (
-	largeNodes = 20
-	largeRate  = 1000
-	// plainRate is the rate for plain memberlist, whose queues grow without bound at largeRate.
-	plainRate = 20
-	// plainTimeout is shorter than Rescind's timeout, because plain memberlist never repairs a loss.
-	plainTimeout = 3 * time.Second
-)
-
 // localBench is one run of bench propagation, unless that measures a running cluster.
 type localBench struct {
 	Workload
@@ -31,7 +21,6 @@ type localBench struct {
 	alternatives bool
 	burst        time.Duration // the duration of the burst of 20,000 revocations a second
 	drops        int           // messages lost on purpose
-	sizes, rates []int         // The window is also measured at these cluster sizes and rates.
 	r            *report.Result
 }
 
@@ -50,14 +39,13 @@ var kinds = map[string]struct {
 	name        string
 	alternative alternative // nil: Rescind
 }{
-	"gossip":           {"memberlist", nil},
-	"nats":             {"NATS", nil},
-	"both":             {"memberlist and NATS", nil},
-	"raw_nats":         {"raw NATS without Rescind", rawNATS},
-	"bare_udp":         {"bare UDP without Rescind", bareUDP},
-	"synced_nats":      {"raw NATS with fsync", alternative(rawNATS).synced},
-	"synced_udp":       {"bare UDP with fsync", alternative(bareUDP).synced},
-	"plain_memberlist": {"plain memberlist without Rescind", plainMemberlist},
+	"gossip":      {"memberlist", nil},
+	"nats":        {"NATS", nil},
+	"both":        {"memberlist and NATS", nil},
+	"raw_nats":    {"raw NATS without Rescind", rawNATS},
+	"bare_udp":    {"bare UDP without Rescind", bareUDP},
+	"synced_nats": {"raw NATS with fsync", alternative(rawNATS).synced},
+	"synced_udp":  {"bare UDP with fsync", alternative(bareUDP).synced},
 }
 
 func newSubject(key string, nodes int, l Workload) *subject {
@@ -83,52 +71,21 @@ func (s *subject) measure(ctx context.Context) (err error) {
 	return err
 }
 
-// lineup has the subjects that take turns in the rounds.
-type lineup struct {
-	ours, alternatives []*subject // These have the number of nodes that the flags ask for.
+// floors are the alternatives that each transport is compared with.
+var floors = map[string][]string{"nats": {"raw_nats", "synced_nats"}, "gossip": {"bare_udp", "synced_udp"}}
 
-	// The large clusters use gossip. slow and plain run at plainRate, and the others at largeRate.
-	fast, bareUDP, syncedUDP, slow, plain *subject
-}
-
-func (p *localBench) newLineup() (l lineup) {
+// lineup returns the subjects that take turns in the rounds.
+func (p *localBench) lineup() (ours, alternatives []*subject) {
 	for _, transport := range p.transports {
-		l.ours = append(l.ours, newSubject(transport, p.nodes, p.Workload))
+		ours = append(ours, newSubject(transport, p.nodes, p.Workload))
 	}
 	if !p.alternatives {
-		return l
+		return ours, nil
 	}
-	for _, key := range []string{"raw_nats", "synced_nats"} {
-		l.alternatives = append(l.alternatives, newSubject(key, p.nodes, p.Workload))
+	for _, key := range slices.Concat(floors["nats"], floors["gossip"]) {
+		alternatives = append(alternatives, newSubject(key, p.nodes, p.Workload))
 	}
-
-	fast := p.Workload
-	fast.Rate = largeRate
-	l.fast = newSubject("gossip", largeNodes, fast)
-	l.bareUDP = newSubject("bare_udp", largeNodes, fast)
-	l.syncedUDP = newSubject("synced_udp", largeNodes, fast)
-
-	slow := p.Workload
-	slow.Rate = plainRate
-	l.slow = newSubject("gossip", largeNodes, slow)
-	l.slow.Prefix += fmt.Sprintf("r%d.", plainRate)
-	slow.WarmUp = 0
-	slow.Timeout = min(p.Timeout, plainTimeout)
-	l.plain = newSubject("plain_memberlist", largeNodes, slow)
-
-	for _, s := range l.large() {
-		s.Name += fmt.Sprintf(", %d/s", s.load.Rate)
-	}
-	return l
-}
-
-func (l lineup) small() []*subject { return slices.Concat(l.ours, l.alternatives) }
-
-func (l lineup) large() []*subject {
-	if l.fast == nil {
-		return nil
-	}
-	return []*subject{l.fast, l.bareUDP, l.syncedUDP, l.slow, l.plain}
+	return ours, alternatives
 }
 
 // withRounds returns the subjects that have finished a round.
@@ -140,11 +97,11 @@ func withRounds(subjects []*subject) []*subject {
 // so a failure ends only its own subject or scenario.
 func (p *localBench) all(ctx context.Context) error {
 	fixture.ShareRuntime(p.nodes)
-	l := p.newLineup()
+	ours, alternatives := p.lineup()
 
 	var failures []error
 	var steps report.Steps
-	for _, s := range slices.Concat(l.small(), l.large()) {
+	for _, s := range slices.Concat(ours, alternatives) {
 		steps.Add(s.Name, func() error {
 			if s.failed != nil {
 				return nil
@@ -158,10 +115,10 @@ func (p *localBench) all(ctx context.Context) error {
 	interrupted := steps.Rounds(p.Rounds).Run(ctx)
 	failures = append(failures, interrupted)
 
-	ours := withRounds(l.ours)
+	ours = withRounds(ours)
 	if len(ours) > 0 {
 		main := ours[len(ours)-1]
-		p.show(main, l)
+		p.show(main, ours, withRounds(alternatives))
 		failures = append(failures, p.scenarios(ctx, main).RunAll(ctx))
 	}
 	return errors.Join(failures...)
@@ -169,11 +126,7 @@ func (p *localBench) all(ctx context.Context) error {
 
 func (p *localBench) scenarios(ctx context.Context, main *subject) (steps report.Steps) {
 	steps.Add("by acknowledgement and by refusal", func() error { return p.twoClocks(ctx, main.key) })
-	for _, transport := range p.transports {
-		steps.Add("where the time goes, "+transport, func() error { return p.trace(ctx, transport) })
-	}
 	if p.alternatives {
-		steps.Add("other sizes and rates", func() error { return p.scaling(ctx, main) })
 		steps.Add("messages lost on purpose", func() error { return p.measureRepair(ctx) })
 		steps.Add("a burst over NATS", func() error { return p.measureBurst(ctx, "nats") })
 		steps.Add("a burst over memberlist", func() error { return p.measureBurst(ctx, "gossip") })
@@ -182,33 +135,26 @@ func (p *localBench) scenarios(ctx context.Context, main *subject) (steps report
 }
 
 // show records and displays the results of the rounds.
-func (p *localBench) show(main *subject, l lineup) {
-	var ours []*Round
-	for _, s := range withRounds(slices.Concat(l.small(), l.large())) {
-		if kinds[s.key].alternative != nil {
-			p.r.Set(s.Prefix+"lost", float64(s.Lost()))
-		} else {
-			ours = append(ours, s.Rounds...)
-		}
+func (p *localBench) show(main *subject, ours, alternatives []*subject) {
+	var rounds []*Round
+	var all []Series
+	for _, s := range ours {
+		rounds = append(rounds, s.Rounds...)
+		all = append(all, s.Series)
 	}
-	showMethod(p.r, p.Workload, main.Series, ours)
-
-	for _, group := range [][]*subject{withRounds(l.small()), withRounds(l.large())} {
-		var all []Series
-		for _, s := range group {
-			all = append(all, s.Series)
-		}
-		if len(group) > 0 {
-			showWindows(p.r, fmt.Sprint(group[0].nodes, " nodes"), all...)
-		}
+	for _, s := range alternatives {
+		p.r.Set(s.Prefix+"lost", float64(s.Lost()))
+		all = append(all, s.Series)
 	}
-	for _, s := range withRounds(l.ours) {
+	showMethod(p.r, p.Workload, main.Series, rounds)
+	showWindows(p.r, fmt.Sprint(p.nodes, " nodes"), all...)
+	for _, s := range ours {
 		if s.key == "both" {
 			showFirsts(p.r, s.Series)
 		}
 	}
 	if p.alternatives {
-		p.showAlternatives(l)
+		p.showAlternatives(ours, alternatives)
 	}
 
 	names := make([]string, p.nodes)
@@ -218,47 +164,36 @@ func (p *localBench) show(main *subject, l lineup) {
 	showPairs(p.r, main.Series, names, p.nodes)
 }
 
-// showAlternatives compares Rescind with each alternative, at the same rate.
-func (p *localBench) showAlternatives(l lineup) {
-	for _, s := range l.ours {
-		for _, alternative := range l.alternatives {
-			if s.key == "nats" {
-				p.ratios(s, alternative, s.Series, report.Lower)
+// showAlternatives compares each transport with its floors.
+func (p *localBench) showAlternatives(ours, alternatives []*subject) {
+	for _, s := range ours {
+		for _, alternative := range alternatives {
+			if slices.Contains(floors[s.key], alternative.key) {
+				p.ratios(s, alternative)
 			}
 		}
 	}
-	p.ratios(l.slow, l.plain, l.fast.Series, report.Higher)
-	p.ratios(l.fast, l.bareUDP, l.fast.Series, report.Lower)
-	p.ratios(l.fast, l.syncedUDP, l.fast.Series, report.Lower)
 	p.r.Notef("The alternatives carry %d bytes from one process to itself, without encryption or repairs, "+
-		"and without a disk unless their name says so. They are the floor, not a denylist. "+
-		"Plain memberlist is compared at %d a second, because its queues would grow for ever at %d.",
-		alternativeMessage, plainRate, largeRate)
+		"and without a disk unless their name says so. They are the floor, not a denylist.", alternativeMessage)
 }
 
-// ratios compares Rescind with an alternative within each round, and records the ratios among the figures of owner. If
-// lower is better, the ratio is Rescind's delay divided by the alternative's. Otherwise it is the inverse.
-func (p *localBench) ratios(ours, alternative *subject, owner Series, better report.Better) {
+// ratios divides Rescind's delays by those of an alternative, within each round.
+func (p *localBench) ratios(ours, alternative *subject) {
 	if min(len(ours.Rounds), len(alternative.Rounds)) < p.Rounds {
 		return
 	}
-	a, b := ours, alternative
-	if better == report.Higher {
-		a, b = b, a
-	}
-	g := report.Grid{Title: a.Name + ", divided by " + b.Name, Prefix: "*"}
+	g := report.Grid{Title: ours.Name + ", divided by " + alternative.Name, Prefix: "*"}
 	for _, q := range comparedPercentiles {
 		g.Columns = append(g.Columns, report.Label{q.Name, "ratio_" + q.Name + "." + alternative.key})
 	}
 	for _, to := range []To{ToEach, ToLast} {
-		g.Row(string(to), owner.Figure(to, ""))
-		above, below := a.ByRound(to), b.ByRound(to)
+		g.Row(string(to), ours.Figure(to, ""))
+		above, below := ours.ByRound(to), alternative.ByRound(to)
 		for i, q := range comparedPercentiles {
-			figure := owner.Figure(to, g.Columns[i][1])
+			figure := ours.Figure(to, g.Columns[i][1])
 			p.r.Rounds(figure, measure.Ratios(q.Of(above...), q.Of(below...)))
-			p.r.Better[figure] = better
 		}
 	}
 	p.r.Grid(g)
-	p.r.Highlight(p.r.Number(owner.Prefix+g.Columns[0][1])+" ×", g.Title+", at p50")
+	p.r.Highlight(p.r.Number(ours.Prefix+g.Columns[0][1])+" ×", g.Title+", at p50")
 }

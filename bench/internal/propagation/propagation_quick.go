@@ -175,7 +175,6 @@ func (p *localBench) replicasTable(measured []*deployment) report.Table {
 		d.Record(p.r)
 		logout := p.r.Set(d.Prefix+"logout_p50_ms", d.trials.LogoutMS())
 		passed := p.r.Set(d.Prefix+"next_passed", d.trials.NextPassedPercent())
-		p.r.Better[d.Prefix+"next_passed"] = report.Lower
 
 		last := d.thief.Windows(d.trials) // A cluster's figures leave out the replica that has got the logout.
 		p.r.Set(d.Prefix+"pooled_p50_ms", P50.Of(last)[0])

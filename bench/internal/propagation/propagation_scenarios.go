@@ -31,46 +31,6 @@ func (p *localBench) twoClocks(ctx context.Context, transport string) error {
 	return nil
 }
 
-// scaling measures how the window grows with the nodes and with the rate.
-func (p *localBench) scaling(ctx context.Context, main *subject) error {
-	p.r.Heading("How the window grows")
-	p.r.Note("Each is measured once. All nodes share the processors of this machine, so what grows here is also the " +
-		"work of the others. bench simulate shows the network's part up to 10,000 nodes.")
-	err := p.scale(ctx, main, "nodes", append(p.sizes, p.nodes), func(s *subject, n int) { s.nodes = n })
-	if err != nil {
-		return err
-	}
-	return p.scale(ctx, main, "rate", append(p.rates, p.Rate), func(s *subject, n int) { s.load.Rate = n })
-}
-
-// scale measures the window against one quantity, which set changes.
-func (p *localBench) scale(ctx context.Context, main *subject, by string, at []int, set func(*subject, int)) error {
-	plot := report.Lines{
-		Title: fmt.Sprintf("Window by %s, starting from %s, %d/s", by, main.Name, p.Rate),
-		X:     report.Axis{Label: by, Log: true},
-		Y:     report.Axis{Label: "Window", Unit: "ms", Log: true},
-	}
-	t := report.Table{Title: plot.Title, Columns: []string{by, "p50 to the last node, ms", "p99"}}
-	for _, n := range slices.Compact(slices.Sorted(slices.Values(at))) {
-		s, row := newSubject(main.key, p.nodes, p.Workload), []any{n}
-		if set(s, n); s.nodes == p.nodes && s.load.Rate == p.Rate {
-			s.Rounds = main.Rounds[:1]
-		} else if err := s.measure(ctx); err != nil {
-			return fmt.Errorf("%s %d: %w", by, n, err)
-		}
-		for _, q := range []Percentile{P50, P99} {
-			ms := q.Of(s.Distribution(ToEach), s.Distribution(ToLast))
-			plot.Add(q.Name+" to each", float64(n), ms[0]).Dashed = true
-			plot.Add(q.Name+" to last", float64(n), ms[1])
-			row = append(row, p.r.Set(fmt.Sprintf("window.scale.%c%d.%s_ms", by[0], n, q.Name), ms[1]))
-		}
-		t.Row(row...)
-	}
-	p.r.Lines(plot)
-	p.r.Table(t)
-	return nil
-}
-
 // measureRepair drops messages between the NATS server and one node, and measures the time from the call of Revoke
 // until that node refuses the token. The repair should take at most two heartbeats and a round trip.
 func (p *localBench) measureRepair(ctx context.Context) error {

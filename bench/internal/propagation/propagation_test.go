@@ -100,13 +100,6 @@ func TestFlagsChooseWhatIsMeasured(t *testing.T) {
 	}
 }
 
-func TestRatiosCompareEqualRates(t *testing.T) {
-	l := (&localBench{alternatives: true}).newLineup()
-	if l.slow.load.Rate != l.plain.load.Rate || l.fast.load.Rate != l.bareUDP.load.Rate {
-		t.Errorf("the rates are %v and %v", l.slow.load.Rate, l.plain.load.Rate)
-	}
-}
-
 // Each message of the floors reaches every other node, and the warm-up does not count.
 func TestAlternativesDeliver(t *testing.T) {
 	l := Workload{Rate: 1000, WarmUp: 2 * time.Millisecond, Duration: 5 * time.Millisecond, Timeout: fixtures.Patience}

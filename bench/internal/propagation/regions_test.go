@@ -10,8 +10,6 @@ import (
 
 	"rescind"
 	"rescind/bench/internal/fixture"
-	"rescind/bench/internal/measure"
-	"rescind/bench/internal/report"
 	"rescind/cluster"
 	"rescind/internal/testing/fixtures"
 )
@@ -46,8 +44,7 @@ func TestRegions(t *testing.T) {
 	}
 }
 
-// TestExampleConfig: the servers of deploy/regions are set as those that are
-// measured and tested here.
+// TestExampleConfig: the servers of deploy/regions are set as those that are tested here.
 func TestExampleConfig(t *testing.T) {
 	read := func(region string) *server.Options {
 		o, err := server.ProcessConfigFile("../../../deploy/regions/nats-" + region + ".conf")
@@ -158,45 +155,5 @@ func checkRecovery(t *testing.T, r *regionCluster, how linkFailure) {
 	awaitClosed(t, how.name+": and the other way", arrivesHere)
 	if near.Check(there) != rescind.Revoked || far.Check(here) != rescind.Revoked {
 		t.Errorf("%s: the two sides are not equal", how.name)
-	}
-}
-
-// TestByDistance: arrivals are sorted by the links that they crossed, and what
-// is missing counts with the time that it was given.
-func TestByDistance(t *testing.T) {
-	const ms = time.Millisecond
-	p := &regionsBench{geography: geography{regions: 2, each: 2}, r: report.New("regions")}
-	p.curves = []*Round{{Timeout: time.Second, Trips: []Trip{
-		{From: 0, Took: []time.Duration{0, ms, 80 * ms, 90 * ms}},
-		{From: 1, Took: []time.Duration{2 * ms, 0, 0, 70 * ms}}, // never refused on node 2
-	}}}
-	p.showWindows()
-	for figure, want := range map[string]string{
-		"inside.last.max_ms": "2", "one_link.each.p50_ms": "80", "one_link.last.max_ms": "1,000",
-		"two_links.last.max_ms": "-", "lost": "1",
-	} {
-		if got := p.r.Number("regions." + figure); got != want {
-			t.Errorf("%s is %s, want %s", figure, got, want)
-		}
-	}
-}
-
-// TestUnderstatedClaim: a node that lacks what was acknowledged an hour ago must claim that much, and
-// one that refuses it need not.
-func TestUnderstatedClaim(t *testing.T) {
-	for _, c := range []struct {
-		claimed time.Duration
-		verdict rescind.Verdict
-		fails   bool
-	}{{59 * time.Minute, rescind.Valid, true}, {2 * time.Hour, rescind.Valid, false}, {0, rescind.Revoked, false}} {
-		p := &regionsBench{geography: geography{regions: 2, each: 1}, r: report.New("regions")}
-		o := &outage{Round: &Round{}, start: time.Now().Add(-time.Hour)}
-		o.probes.Add(measure.Probe{}, func() time.Duration { return 0 })
-		o.judge(measure.NewAuditor(&o.probes),
-			func() cluster.Staleness { return cluster.Staleness{Known: true, Bound: c.claimed} },
-			func(rescind.Token) rescind.Verdict { return c.verdict })
-		if err := p.showOutage(o, linkFailures[0]); (err != nil) != c.fails {
-			t.Errorf("%+v: %v", c, err)
-		}
 	}
 }

@@ -20,7 +20,7 @@ func (r *Result) redact(flag, value string) string {
 
 // commandLine returns the command and its arguments, without secrets. The flags must have parsed the arguments.
 func (r *Result) commandLine(args []string) string {
-	words := []string{"bench", r.Name}
+	words := []string{r.Program, r.Name}
 	awaitsValue := "" // The next argument is the value of this flag.
 	for _, arg := range args {
 		dashed, value, hasValue := strings.Cut(arg, "=")

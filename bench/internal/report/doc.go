@@ -7,8 +7,7 @@
 // Most commands list [Steps] that record each round with [Result.Sample], run the steps with [Result.Interleave],
 // compare them with [Result.Ratio] and show a [Grid].
 //
-// The JSON includes the blocks and the data of the plots, so [Read] and [WriteHTML] can render a page later, from one
-// file or from several. [Diff] compares two results, and [Publish] saves one for the manual.
+// The JSON includes the blocks and the data of the plots. [Read] reads it, and [Publish] saves a run for the manual.
 //
 // A sample that timed out is never dropped. It counts with the value of the timeout, and plots mark it as a lower
 // bound ([Distribution.Lost]).

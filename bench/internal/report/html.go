@@ -20,44 +20,19 @@ var (
 	page = template.Must(template.New("page").Funcs(template.FuncMap{"number": Number}).Parse(pageText))
 )
 
-// WriteHTML writes one page of one or more results. It needs no other file and
-// no network, and holds no script.
-func WriteHTML(w io.Writer, results ...*Result) error {
-	v := pageView{Style: template.CSS(pageStyle)} // #nosec G203 -- a constant
-	var all []*Result
-	for _, r := range results {
-		if len(r.Parts) > 0 {
-			all = append(all, r.Parts...)
-		} else {
-			all = append(all, r)
-		}
-	}
-	for i, r := range all {
-		s, err := sectionOf(fmt.Sprintf("%s-%d", r.Name, i+1), r)
-		if err != nil {
-			return err
-		}
-		v.Sections = append(v.Sections, s)
-	}
-
-	v.Title = "Benchmark results"
-	if len(all) == 1 {
-		v.Title = all[0].Title
+// WriteHTML writes a page that needs no other file and no network, and holds no script.
+func WriteHTML(w io.Writer, r *Result) error {
+	v, err := viewOf(r)
+	if err != nil {
+		return err
 	}
 	return page.Execute(w, v)
 }
 
 // pageView is what the template shows.
 type pageView struct {
-	Title    string
-	Style    template.CSS
-	Sections []section
-}
-
-// section is one result.
-type section struct {
-	ID string
 	*Result
+	Style    template.CSS
 	Parts    []part
 	About    []Fact // the machine and the versions
 	Chosen   []Fact // the settings
@@ -65,7 +40,7 @@ type section struct {
 }
 
 // HasFailed reports whether the conclusion is a failure.
-func (s section) HasFailed() bool { return strings.HasPrefix(s.Conclusion, failedPrefix) }
+func (v pageView) HasFailed() bool { return strings.HasPrefix(v.Conclusion, failedPrefix) }
 
 // part is a block whose plot, if it has one, has been drawn.
 type part struct {
@@ -81,8 +56,8 @@ type measuredFigure struct {
 	Rounds int
 }
 
-func sectionOf(id string, r *Result) (section, error) {
-	s := section{ID: id, Result: r, About: r.facts()}
+func viewOf(r *Result) (pageView, error) {
+	s := pageView{Result: r, About: r.facts(), Style: template.CSS(pageStyle)} // #nosec G203 -- a constant
 	for _, name := range slices.Sorted(maps.Keys(r.Setting)) {
 		s.Chosen = append(s.Chosen, Fact{name, fmt.Sprint(r.Setting[name])})
 	}

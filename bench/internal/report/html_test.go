@@ -15,10 +15,10 @@ import (
 // keepPage is for looking at the page in a browser.
 var keepPage = flag.String("page", "", "write the page of the sample to this file")
 
-func pageOf(t *testing.T, results ...*Result) string {
+func pageOf(t *testing.T, r *Result) string {
 	t.Helper()
 	var b bytes.Buffer
-	if err := WriteHTML(&b, results...); err != nil {
+	if err := WriteHTML(&b, r); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
@@ -30,7 +30,7 @@ func TestPageStandsAlone(t *testing.T) {
 	r := sample()
 	r.Name, r.Title = "<script>alert(1)</script>", `<img src="https://a.example/">&`
 	r.Command = "bench x --nodes https://one.example"
-	page := pageOf(t, r, sample())
+	page := pageOf(t, r)
 	if *keepPage != "" {
 		if err := os.WriteFile(*keepPage, []byte(pageOf(t, sample())), 0o644); err != nil {
 			t.Fatal(err)
@@ -67,8 +67,8 @@ func TestPageStandsAlone(t *testing.T) {
 	if found := regexp.MustCompile(`@import|url\(`).FindString(pageStyle); found != "" {
 		t.Errorf("the style sheet has %s", found)
 	}
-	// Each of the plots twice, for wide and for narrow screens, on both results.
-	if want := 2 * 2 * 4; elements["svg"] != want {
+	// Each of the plots twice, for wide and for narrow screens.
+	if want := 2 * 4; elements["svg"] != want {
 		t.Errorf("there are %d drawings, want %d", elements["svg"], want)
 	}
 }

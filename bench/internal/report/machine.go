@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -39,13 +40,10 @@ func ProcBytes(file, name string) float64 {
 	return kib * 1024
 }
 
-// Same reports whether figures from the two machines are comparable. It ignores the load and the kernel.
-func (m Machine) Same(other Machine) bool {
-	m.Load = 0
-	other.Load = 0
-	m.Kernel = ""
-	other.Kernel = ""
-	return m == other
+// String says what the machine is.
+func (m Machine) String() string {
+	return strings.TrimSpace(fmt.Sprintf("%s, %d CPUs, %s/%s, %.1f GiB, %s",
+		m.CPU, m.CPUs, m.OS, m.Arch, m.Memory/(1<<30), m.Go))
 }
 
 // field returns the value of the first line of a file that begins with name

@@ -93,7 +93,7 @@ func (r *Result) disturbances(after pressure) (why []string) {
 				"(steal).", 100*stolen))
 		}
 	}
-	if noisy := r.noisy(); len(noisy) > 0 && len(r.Parts) == 0 { // the parts have already reported it
+	if noisy := r.noisy(); len(noisy) > 0 {
 		why = append(why, fmt.Sprintf("Half of the rounds lie more than %.0f %% apart for %d of %d figures, the "+
 			"widest: %s.", 100*noisySpread, len(noisy), len(r.Samples), strings.Join(noisy[:min(3, len(noisy))], ", ")))
 	}

@@ -21,7 +21,7 @@ type Output struct {
 
 // Flags adds --json and --out to a command's flags.
 func (o *Output) Flags(fs *flag.FlagSet) {
-	fs.StringVar(&o.JSON, "json", "", "write the figures to this `file`, for machines and bench diff")
+	fs.StringVar(&o.JSON, "json", "", "write the figures to this `file`, as JSON")
 	fs.StringVar(&o.HTML, "out", "", "write a page to this `file`: report.html")
 }
 

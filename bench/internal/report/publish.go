@@ -37,17 +37,15 @@ func Publish(r *Result, path string) error {
 var deepBreak = regexp.MustCompile(`\n {3,}|\n  ([\]}])`)
 
 // writeFigures writes JSON with one line for each figure and one for its rounds. It omits the tables and the plots,
-// whose data can take 100,000 lines, and the parts, whose figures the whole run repeats.
+// whose data can take 100,000 lines.
 func (r *Result) writeFigures(w io.Writer) error {
 	kept := *r
 	kept.Highlights = nil
 	kept.Blocks = nil
-	kept.Parts = nil
 	if ms, isGiven := r.Figures[AskedRoundTrip]; isGiven {
 		prefix := fmt.Sprintf("rtt%g.", ms)
 		kept.Figures = withPrefix(prefix, r.Figures)
 		kept.Samples = withPrefix(prefix, r.Samples)
-		kept.Better = withPrefix(prefix, r.Better)
 	}
 
 	indented, err := json.MarshalIndent(kept, "", " ")

@@ -13,7 +13,7 @@ import (
 func finishedRun(t *testing.T, others, stolen float64) *Result {
 	t.Helper()
 	r := New("check")
-	r.Command = "bench check --quick"
+	r.Command = "lab check --quick"
 	r.Rounds("check.ns", []float64{1, 2, 3})
 	r.Note("Each look-up is timed.")
 
@@ -33,16 +33,10 @@ func finishedRun(t *testing.T, others, stolen float64) *Result {
 }
 
 func TestABusyRunWarnsAndIsNotPublished(t *testing.T) {
-	whole := New("all")
-	whole.Note("Each look-up is timed.")
-	whole.disturbances(pressure{total: whole.before.total + 1000})
-	whole.Include(finishedRun(t, 160, 0))
-
 	for name, run := range map[string]*Result{
 		"other processes": finishedRun(t, 160, 0),
 		"other machines":  finishedRun(t, 0, 160),
 		"both together":   finishedRun(t, 80, 80),
-		"one busy part":   whole,
 	} {
 		t.Run(name, func(t *testing.T) {
 			text := run.Text()
@@ -100,7 +94,7 @@ func TestAQuietRunIsPublishedWhateverItsLoadAverage(t *testing.T) {
 		t.Errorf("the saved run differs:\n%s", figures)
 	}
 
-	if got, want := publish("check.txt"), "bench check --quick\n\n"+run.Text(); got != want {
+	if got, want := publish("check.txt"), "lab check --quick\n\n"+run.Text(); got != want {
 		t.Errorf("the transcript is\n%s\nwant\n%s", got, want)
 	}
 	if err := Publish(run, filepath.Join(dir, "check.html")); err == nil {

@@ -56,7 +56,7 @@ func TestWrittenFilesComeBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(back.Blocks) != 2 || back.Samples["window.nats.n5.p50_ms"][0] != 3 || !back.Machine.Same(r.Machine) {
+	if len(back.Blocks) != 2 || back.Samples["window.nats.n5.p50_ms"][0] != 3 || back.Machine != r.Machine {
 		t.Errorf("what came back is %+v", back)
 	}
 	html, err := os.ReadFile(filepath.Join(dir, "a.html"))
@@ -113,7 +113,7 @@ func TestToldOnce(t *testing.T) {
 	if err := r.Interleave(t.Context(), 3, steps); err != nil {
 		t.Fatal(err)
 	}
-	r.Ratio("x.rival.ratio", "x.rival.ns", "x.ours.ns", Higher)
+	r.Ratio("x.rival.ratio", "x.rival.ns", "x.ours.ns")
 	r.Grid(Grid{
 		Prefix:  "x.*.",
 		Rows:    []Label{{"Ours", "ours"}, {"Rival", "rival"}, {"Absent", "absent"}},
@@ -135,21 +135,6 @@ func TestNumber(t *testing.T) {
 	} {
 		if got := Number(v); got != want {
 			t.Errorf("%v is written %q, want %q", v, got, want)
-		}
-	}
-}
-
-func TestDirection(t *testing.T) {
-	r := New("x")
-	r.Better["front.rescind.ratio.nginx"] = Higher
-	for name, want := range map[string]Better{
-		"window.nats.n5.p50_ms": Lower, "check.1M.g1.ns": Lower, "check.false_negatives": Lower,
-		"front.rescind.per_second":  Higher,
-		"front.rescind.ratio.nginx": Higher, "x.ratio.redis": Unknown, "sim.seeds": Unknown, "load.violations": Lower,
-		"load.rps": Higher,
-	} {
-		if got := r.Direction(name); got != want {
-			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package report
 import (
 	"errors"
 	"flag"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,7 +28,7 @@ type Result struct {
 	// including other virtual machines. It is nil before Finish, on a system without /proc, and at the user's servers.
 	OthersPercent *float64 `json:"others_percent_cpu,omitempty"`
 
-	// Busy is set if that share was too high during the run or one of its parts. [Publish] refuses such a run.
+	// Busy is set if that share was too high during the run. [Publish] refuses such a run.
 	Busy bool `json:"busy"`
 
 	// Figures are the results by dotted names. Names are a contract: scripts
@@ -37,12 +36,8 @@ type Result struct {
 	// or ratio.RIVAL, or a count.
 	Figures map[string]float64 `json:"figures"`
 
-	// Samples are the values of a figure in each round, for [Diff]. The figure
-	// is their median.
+	// Samples are the values of a figure in each round. The figure is their median.
 	Samples map[string][]float64 `json:"samples"`
-
-	// Better states whether a lower or a higher figure is better, if the figure's name does not imply it ([Direction]).
-	Better map[string]Better `json:"better,omitempty"`
 
 	// Highlights are what a reader in a hurry takes away, at the top of the page.
 	Highlights []Highlight `json:"highlights,omitempty"`
@@ -56,9 +51,8 @@ type Result struct {
 	// Blocks are the page, from top to bottom.
 	Blocks []Block `json:"blocks,omitempty"`
 
-	// Parts are the results of several commands, which the page shows one after
-	// the other. Figures, samples and settings hold theirs as well.
-	Parts []*Result `json:"parts,omitempty"`
+	// Program is the first word of Command.
+	Program string `json:"-"`
 
 	// Output is where the command's flags send it.
 	Output Output `json:"-"`
@@ -96,9 +90,8 @@ type Highlight struct {
 // New returns the result of a command that begins now, with a description of the machine.
 func New(name string) *Result {
 	r := &Result{
-		Name: name, Title: name, Started: time.Now(), Machine: thisMachine(),
+		Program: "bench", Name: name, Title: name, Started: time.Now(), Machine: thisMachine(),
 		Setting: map[string]any{}, Noise: []string{}, Figures: map[string]float64{}, Samples: map[string][]float64{},
-		Better: map[string]Better{},
 		before: readPressure(),
 	}
 	r.Version, r.Modules = versions()
@@ -121,11 +114,10 @@ func (r *Result) Sample(figure string, value float64) {
 
 // Ratio records figure a divided by figure b, round by round. It records nothing unless both have rounds, and
 // leaves out those in which b is 0.
-func (r *Result) Ratio(figure, a, b string, better Better) {
+func (r *Result) Ratio(figure, a, b string) {
 	for i := range min(len(r.Samples[a]), len(r.Samples[b])) {
 		if divisor := r.Samples[b][i]; divisor != 0 {
 			r.Sample(figure, r.Samples[a][i]/divisor)
-			r.Better[figure] = better
 		}
 	}
 }
@@ -169,23 +161,6 @@ func (r *Result) Fail(err error) error {
 }
 
 const failedPrefix = "failed: "
-
-// Include adds the result of another command.
-func (r *Result) Include(part *Result) {
-	r.Parts = append(r.Parts, part)
-	r.Busy = r.Busy || part.Busy
-	maps.Copy(r.Figures, part.Figures)
-	maps.Copy(r.Samples, part.Samples)
-	for name := range part.Figures {
-		r.Better[name] = part.Direction(name)
-	}
-	for name, value := range part.Setting {
-		r.Setting[part.Name+"."+name] = value
-	}
-	for _, why := range part.Noise {
-		r.Noise = append(r.Noise, part.Name+": "+why)
-	}
-}
 
 // Uses records the version of something that was measured or took part, unless it is recorded already.
 func (r *Result) Uses(name, version string) {

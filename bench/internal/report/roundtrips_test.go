@@ -30,9 +30,6 @@ func TestInRoundTrips(t *testing.T) {
 	if len(r.Blocks) != 1 || len(r.Blocks[0].Table.Rows) != 2 {
 		t.Errorf("got %v, want one table with two rows", r.Blocks)
 	}
-	if got := r.Direction("a.p50_round_trips"); got != Lower {
-		t.Errorf("got the direction %q, want %q", got, Lower)
-	}
 }
 
 func TestPublishedNamesBeginWithTheRoundTrip(t *testing.T) {
@@ -41,7 +38,6 @@ func TestPublishedNamesBeginWithTheRoundTrip(t *testing.T) {
 		r.OthersPercent = new(float64)
 		r.Set(AskedRoundTrip, ms)
 		r.Sample("a.ratio", 7)
-		r.Better["a.ratio"] = Lower
 
 		file := filepath.Join(t.TempDir(), "run.json")
 		if err := Publish(r, file); err != nil {
@@ -51,9 +47,9 @@ func TestPublishedNamesBeginWithTheRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		isRenamed := saved.Figures[want] == 7 && len(saved.Samples[want]) == 1 && saved.Better[want] == Lower
+		isRenamed := saved.Figures[want] == 7 && len(saved.Samples[want]) == 1
 		if !isRenamed || len(saved.Figures) != len(r.Figures) {
-			t.Errorf("got %v, %v and %v, want each under %s", saved.Figures, saved.Samples, saved.Better, want)
+			t.Errorf("got %v and %v, want each under %s", saved.Figures, saved.Samples, want)
 		}
 	}
 }

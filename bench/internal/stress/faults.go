@@ -13,7 +13,7 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// faultSettings holds the flags of bench faults.
+// faultSettings holds the flags of lab faults.
 type faultSettings struct {
 	hold    time.Duration // how long each fault lasts
 	calm    time.Duration // the quiet time before the first fault
@@ -24,7 +24,7 @@ type faultSettings struct {
 	program string        // the path of the program rescind
 }
 
-// RunFaults runs bench faults. It injects faults and compares the staleness that nodes report with their real lag.
+// RunFaults runs lab faults. It injects faults and compares the staleness that nodes report with their real lag.
 func RunFaults(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("faults", flag.ContinueOnError)
 	s := faultSettings{calm: 5 * time.Second, recover: 30 * time.Second}

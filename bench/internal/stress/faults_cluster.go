@@ -10,7 +10,7 @@ import (
 	"rescind/internal/testing/netfault"
 )
 
-// These are the nodes of bench faults. Faults hit the first two, of which one serves and one rejects checks while it is
+// These are the nodes of lab faults. Faults hit the first two, of which one serves and one rejects checks while it is
 // stale.
 const (
 	faultNodes = 4

@@ -27,7 +27,7 @@ type period struct {
 	converged, reportedFresh time.Duration // when all nodes had caught up, and when all reported being fresh
 }
 
-// faultRun is one run of bench faults.
+// faultRun is one run of lab faults.
 type faultRun struct {
 	faultSettings
 	cluster      *faultCluster

@@ -196,7 +196,6 @@ func (a *remoteAPI) addRows(t *report.Table, r *report.Result) {
 		if n := r.Set(figure, float64(count.Load())); n > 0 {
 			t.Row("no verdict: "+label, n)
 		}
-		r.Better[figure] = report.Lower
 	}
 	add("503", "load.unavailable", &a.unready)
 	add("no answer, 408, 502 or 504", "load.connection_errors", &a.broken)

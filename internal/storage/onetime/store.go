@@ -18,7 +18,7 @@
 // the cluster key. A Store refuses buckets with another version or check value.
 // Unversioned buckets get both at their first use.
 //
-// A key occupies about 260 bytes of the server's memory until its token has expired. 'bench consume' measures the
+// A key occupies about 260 bytes of the server's memory until its token has expired. 'bench/lab consume' measures the
 // speed.
 package onetime
 

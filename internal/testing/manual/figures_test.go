@@ -1,6 +1,6 @@
 package manual_test
 
-// This file reads the runs that "bench publish" has saved in docs/figures, and fills templates from them.
+// This file reads the runs that "bench/lab publish" has saved in docs/figures, and fills templates from them.
 
 import (
 	"cmp"
@@ -50,7 +50,7 @@ type savedRun struct {
 	Settings map[string]any
 	Figures  map[string]float64
 	Samples  map[string][]float64 // These are the rounds of the figures that have any.
-	Blocks   json.RawMessage      // "bench publish" leaves them out.
+	Blocks   json.RawMessage      // "bench/lab publish" leaves them out.
 }
 
 type machine struct {
@@ -82,7 +82,7 @@ func loadRuns(root fs.FS) (savedRuns, error) {
 			return nil, fmt.Errorf("%s was measured on a busy machine; repeat the run on a quiet one", file)
 		}
 		if run.Blocks != nil {
-			return nil, fmt.Errorf("%s is the raw file of a run; save it with 'go run ./bench publish'", file)
+			return nil, fmt.Errorf("%s is the raw file of a run; save it with 'go run ./bench/lab publish'", file)
 		}
 		runs = append(runs, run)
 	}

@@ -15,8 +15,7 @@ func TestARunIsPublishedOnlyIfItsMachineWasQuiet(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "run.json")
 	args := strings.Fields("durable --writers 2 --duration 10ms --rounds 1 --json " + file)
-	durable, _ := find(args)
-	if err := durable.measure(t.Context(), args[1:]); err != nil {
+	if err := program.Run(t.Context(), args); err != nil {
 		t.Fatal(err)
 	}
 	run, err := report.Read(file)
@@ -28,8 +27,7 @@ func TestARunIsPublishedOnlyIfItsMachineWasQuiet(t *testing.T) {
 	}
 
 	target := filepath.Join(dir, "saved.json")
-	publish, _ := find([]string{"publish"})
-	err = publish.measure(t.Context(), []string{file, target})
+	err = program.Run(t.Context(), []string{"publish", file, target})
 	_, statErr := os.Stat(target)
 	if run.Busy != (err != nil) || run.Busy != (statErr != nil) {
 		t.Errorf("busy is %v, publish returns %v, and looking for the file returns %v", run.Busy, err, statErr)

@@ -96,19 +96,16 @@ func (g geography) hops(from, to int) int {
 
 func regionName(i int) string { return string(rune('a' + i)) }
 
-// traffic returns three byte counters, keyed as in the figures: "link" is what all links carried in both directions,
-// "compare" is the anti-entropy traffic before encryption, and "sent" is what all nodes passed to memberlist and NATS.
-func (r *regionCluster) traffic() map[string]float64 {
-	bytes := map[string]float64{}
-	for _, l := range r.links {
-		bytes["link"] += float64(l.There.Bytes() + l.Back.Bytes())
-	}
-	for _, node := range r.nodes {
-		s := node.Status()
-		bytes["compare"] += float64(s.Counters.CompareBytes)
-		for _, t := range s.Transports {
-			bytes["sent"] += float64(t.SentBytes)
-		}
-	}
-	return bytes
+// linkFailure is one way in which a link fails.
+type linkFailure struct {
+	name, figure string
+	begin        func(*netfault.Link)
 }
+
+var linkFailures = []linkFailure{
+	{"traffic stops without any error", "silent", (*netfault.Link).Silence},
+	{"connections end, and new ones are refused", "broken", (*netfault.Link).Break},
+}
+
+// deployed has the NATS server settings of deploy/regions.
+var deployed = geography{ping: 2 * time.Second, redial: time.Second}

@@ -13,7 +13,7 @@ import (
 func runPublish(_ context.Context, args []string, _ *report.Result) error {
 	fs := flag.NewFlagSet("publish", flag.ContinueOnError)
 	fs.Usage = func() {
-		fmt.Fprintln(fs.Output(), "usage: bench publish run.json TARGET")
+		fmt.Fprintln(fs.Output(), "usage: bench/lab publish run.json TARGET")
 		fmt.Fprintln(fs.Output(), "A TARGET named *.json gets the figures, and one named *.txt gets the printed text.")
 	}
 	if err := fs.Parse(args); err != nil {

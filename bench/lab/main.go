@@ -1,0 +1,83 @@
+// Command lab measures the figures of the manual's performance pages. Its commands faults and simulate check the
+// guarantees under faults instead.
+//
+//	go run ./bench/lab               lists the commands
+//	go run ./bench/lab COMMAND -h    shows the flags of one
+//
+// The script ../figures.sh has the command line of each saved run, and ../main.go maps the code.
+package main
+
+import (
+	"rescind/bench/internal/burst"
+	"rescind/bench/internal/check"
+	"rescind/bench/internal/cli"
+	"rescind/bench/internal/compare"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/node"
+	"rescind/bench/internal/stress"
+)
+
+var program = cli.Program{
+	Name: "bench/lab",
+	Commands: []cli.Command{
+		{
+			Name: "replicas", Run: compare.Replicas, ReadsProc: true,
+			About: "delay, CPU time and losses of a logout among API replicas, compared with Redis and a table",
+		},
+		{
+			Name: "compare", Run: compare.Run,
+			About: "requests and look-ups with Rescind, compared with golang-jwt, Redis and PostgreSQL",
+		},
+		{Name: "check", Run: check.RunCheck, About: "time and memory of a look-up, by the size of the list"},
+		{
+			Name: "verify", Run: check.RunVerify,
+			About: "cost of verifying a token, compared with golang-jwt alone and with empty handlers",
+		},
+		{Name: "size", Run: compare.Size, About: "megabytes and modules that each import adds to a program"},
+		{
+			Name: "contention", Run: compare.Contention,
+			About: "logouts a second and deadlocks of replicas that share a database, compared with a table",
+		},
+		{
+			Name: "sessions", Run: compare.Sessions,
+			About: "requests, logins, refreshes and lists of guard/sessions, compared with a hand-written table",
+		},
+		{Name: "burst", Run: burst.Run, About: "logouts during a burst of refreshes in guard/sessions"},
+		{
+			Name: "services", Run: compare.Services,
+			About: "the next request after a logout at other services, compared with Redis and NATS KV",
+		},
+		{
+			Name: "fleet", Run: compare.Fleet, ReadsProc: true,
+			About: "delay, CPU time and losses of a logout across many API nodes, compared with Redis and NATS",
+		},
+		{Name: "durable", Run: node.RunDurable, About: "revocations a second on a member's disk and in JetStream"},
+		{
+			Name: "consume", Run: node.RunConsume,
+			About: "how often a one-time token is accepted twice, and the cost of preventing that",
+		},
+		{
+			Name: "start", Run: node.RunStart, ReadsProc: true,
+			About: "startup time of a node with millions of revocations, from disk or a peer",
+		},
+		{
+			Name: "faults", Run: stress.RunFaults,
+			About: "the staleness that nodes report during failures, compared with their actual lag",
+		},
+		{Name: "simulate", Run: stress.RunSimulate, About: "the guarantees under simulated faults"},
+		{
+			Name: "publish", Run: runPublish,
+			About: "save a --json file for the manual, unless its machine was busy with other work",
+		},
+
+		// These are the processes that the commands above start.
+		{Name: "start-node", Run: node.RunStartNode},
+		{Name: "faults-nats", Run: fixture.RunNATS},
+		{Name: "fleet-nats", Run: compare.ServeJetStream},
+		{Name: "replicas-one", Run: compare.ServeReplica},
+		{Name: "replicas-lossy", Run: compare.LossyReplicas},
+		{Name: "replicas-large", Run: compare.LargeReplicas},
+	},
+}
+
+func main() { program.Main() }
