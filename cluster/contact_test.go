@@ -207,13 +207,13 @@ func TestDisksWithPeersNeedMembersOrAPolicy(t *testing.T) {
 		{Name: "a", DataDir: ".", Gossip: joining()},
 		{Name: "a", DataDir: ".", NATS: &NATS{URL: "nats://127.0.0.1:1"}},
 	} {
-		if err := allDrivers.Validate(cfg); !strings.Contains(fmt.Sprint(err), "needs Config.Members") {
+		if err := cfg.using(allDrivers).Validate(); !strings.Contains(fmt.Sprint(err), "needs Config.Members") {
 			t.Errorf("an open cluster with the default policy: %v", err)
 		}
 		named := cfg
 		named.Members = []string{"a"}
 		for _, good := range []Config{named, cfg.With(Policy{ServeStale: true}), cfg.With(Policy{RejectStale: true})} {
-			if err := allDrivers.Validate(good); err != nil {
+			if err := good.using(allDrivers).Validate(); err != nil {
 				t.Error(err)
 			}
 		}

@@ -320,7 +320,7 @@ func TestGossipSaysWhyItFallsBackToLoopback(t *testing.T) {
 		log.attach(&cfg)
 		cfg = must(cfg.WithStoredKey(t.Context()))
 
-		n := must(Drivers{OpenMemberlist: onlyLoopback}.Open(t.Context(), cfg))
+		n := must(Open(t.Context(), cfg.using(Drivers{OpenMemberlist: onlyLoopback})))
 		defer n.Close()
 		log.wantLines(t, 1, "cannot use its usual address", "no private address")
 	})

@@ -1,10 +1,6 @@
 // Package cluster runs one member of a Rescind cluster. A member keeps the revocations in memory, stores them
 // durably, and replicates them to the other members.
 //
-// Read cluster.go first, which opens a member, and then check.go and revoke.go. Those files state the guarantees, and
-// pass each call on to [rescind/cluster], which has the member's code. The engine keeps the list in
-// [rescind/filter], replicates it with [rescind/gossip], and stores it with the packages in internal/storage.
-//
 // [Open] returns a node that has loaded its storage and synchronised with a peer. [Node.Check] then answers from
 // local memory, without I/O or allocation. It waits only with Config.SQL, for one overdue read. [Node.Revoke] returns
 // once the revocation is in this node's storage and on as many other nodes as the caller asked for. [Node.Consume]
@@ -16,9 +12,10 @@
 //
 // Every replica of the API runs this code. The replicas share a key of 32 bytes, keep the list in the application's
 // database, find each other there, and spread revocations by [Gossip] and [NATS]. Either transport is optional.
+// [Drivers] links the transports and the stores that need a large library.
 //
 //	node, err := cluster.Open(ctx, cluster.Config{
-//		Key: key, SQL: db,
+//		Key: key, SQL: db, Drivers: transports.Drivers(nil),
 //		Gossip: &cluster.Gossip{},
 //		NATS:   &cluster.NATS{URL: "nats://nats:4222"},
 //	})
@@ -44,18 +41,21 @@
 // returns when all of them run, and a later one when a majority does.
 //
 //	a, err := cluster.Open(ctx, cluster.Config{
-//		Name: "a", Members: []string{"a", "b", "c"}, DataDir: "/var/lib/rescind", Key: key,
+//		Name: "a", Members: []string{"a", "b", "c"}, DataDir: "/var/lib/rescind", Key: key, Drivers: drivers.All,
 //		Gossip: &cluster.Gossip{Bind: "0.0.0.0:7946", Join: []string{"a:7946", "b:7946", "c:7946"}},
 //	})
 package cluster
 
 // # Design
 //
+// Read open.go first, which starts a member, and then node.go and revoke.go. A member keeps its list in package filter,
+// replicates it with package gossip, and stores it with the packages in internal/storage.
+//
 // A [Node] consists of the components below. Each component is a type that owns its fields, and the type's comment
 // states its guarantees.
 //
 //	part           file          job
-//	Drivers        start.go      opens the backend and the network
+//	Drivers        drivers.go    opens the backend and the network
 //	lifecycle      state.go      loading, ready, closed or failed
 //	nodeState      state.go      the latest view of the cluster, for any goroutine to read
 //	backend        backend.go    all that depends on the store; each store's files begin with its name

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"cmp"
+	"errors"
 	"log/slog"
 	"net"
 
@@ -50,4 +52,20 @@ func (d Drivers) forReplicas() Drivers {
 		return open(e, options)
 	}
 	return d
+}
+
+var errNoStoreDrivers = errors.New(
+	"cluster: a data directory and JetStream need drivers; set Config.Drivers to drivers.All")
+
+// checkSupports returns an error if c needs a driver that d lacks.
+func (d Drivers) checkSupports(c Config) error {
+	var transports, stores error
+	if (c.Gossip != nil && d.OpenMemberlist == nil) || (c.NATS != nil && d.OpenNATS == nil) {
+		transports = errors.New("cluster: gossip and NATS need drivers; set Config.Drivers to transports.Drivers(nil)")
+	}
+	hasDisk := c.DataDir != "" && c.needsDataDir()
+	if (hasDisk && d.OpenDisk == nil) || (c.usesJetStream() && d.OpenStream == nil && d.OpenBuckets == nil) {
+		stores = errNoStoreDrivers
+	}
+	return cmp.Or(stores, transports)
 }

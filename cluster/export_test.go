@@ -43,9 +43,14 @@ func allowOpenCluster(cfg Config) Config {
 	return cfg
 }
 
-func testStart(cfg Config) (*Node, error) { return testDrivers().Start(allowOpenCluster(cfg)) }
-func (c Config) testValidate() error      { return allDrivers.Validate(allowOpenCluster(c)) }
+func testStart(cfg Config) (*Node, error) { return Start(allowOpenCluster(cfg).using(testDrivers())) }
+func (c Config) testValidate() error      { return allowOpenCluster(c).using(allDrivers).Validate() }
 
 func testOpen(ctx context.Context, cfg Config) (*Node, error) {
-	return testDrivers().Open(ctx, allowOpenCluster(cfg))
+	return Open(ctx, allowOpenCluster(cfg).using(testDrivers()))
+}
+
+func (c Config) using(d Drivers) Config {
+	c.Drivers = d
+	return c
 }

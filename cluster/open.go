@@ -1,9 +1,13 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"strings"
+
+	"rescind"
+	"rescind/internal/network/delivery"
 )
 
 // Open starts a node and returns when the node is ready. A node is ready when it has loaded its storage and one of
@@ -27,25 +31,76 @@ import (
 //
 // ctx applies only to the wait. If ctx ends first, Open closes the node, and the error says what the node was
 // waiting for.
-func Open(ctx context.Context, cfg Config) (*Node, error) { return cfg.Drivers.Open(ctx, cfg) }
+func Open(ctx context.Context, cfg Config) (*Node, error) {
+	n, err := Start(cfg)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case <-n.Ready():
+		return n, nil
+	case <-n.Failed():
+		return nil, errors.Join(n.Err(), n.Close())
+	case <-ctx.Done():
+		why := strings.Join(Words(n.Status().Reasons), "; ")
+		err := fmt.Errorf("wait until node %s is ready: %w: %s", n.cfg.Name, context.Cause(ctx), why)
+		return nil, errors.Join(err, n.Close())
+	}
+}
 
 // Start is like [Open], but returns without waiting for the node to be ready. Use it to serve something in the
 // meantime, such as a readiness probe. Until the node is ready, Check returns rescind.Unknown for every token that
 // the node does not know to be revoked.
-func Start(cfg Config) (*Node, error) { return cfg.Drivers.Start(cfg) }
-
-// Validate returns the error that Start would return for c, and starts nothing.
-func (c Config) Validate() error { return c.Drivers.Validate(c) }
-
-// checkSupports returns an error if c needs a driver that d lacks.
-func (d Drivers) checkSupports(c Config) error {
-	var transports, stores error
-	if (c.Gossip != nil && d.OpenMemberlist == nil) || (c.NATS != nil && d.OpenNATS == nil) {
-		transports = errors.New("cluster: gossip and NATS need drivers; set Config.Drivers to transports.Drivers(nil)")
+func Start(cfg Config) (*Node, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
 	}
-	hasDisk := c.DataDir != "" && c.needsDataDir()
-	if (hasDisk && d.OpenDisk == nil) || (c.usesJetStream() && d.OpenStream == nil && d.OpenBuckets == nil) {
-		stores = errors.New("cluster: a data directory and JetStream need drivers; set Config.Drivers to drivers.All")
+
+	isAckConfigured := cfg.Ack != rescind.AckDefault
+	cfg, err := cfg.withDefaults()
+	if err != nil {
+		return nil, err
 	}
-	return cmp.Or(stores, transports)
+	n := newNode(cfg)
+	cfg.logKeyRotation(n.log)
+	if n.natsServer, err = startEmbeddedNATS(cfg, n.log); err != nil { // That server may hold the store.
+		return nil, err
+	}
+	b, err := cfg.Drivers.openBackend(n)
+	if err != nil {
+		n.natsServer.close()
+		return nil, err
+	}
+	n.assemble(b)
+	n.writer.isAckConfigured.Store(isAckConfigured)
+	if err := b.connect(cfg.Drivers); err != nil {
+		return nil, errors.Join(err, n.release(context.Background()))
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	n.stop = stop
+	n.running.Go(func() { n.run(ctx) })
+	n.running.Go(func() { n.replica.Watches.Run(ctx) })
+	n.running.Go(func() { n.oneTime.reportDoubleUses(ctx) })
+	return n, nil
+}
+
+// connect starts the transports and, if configured, the JetStream buckets for one-time tokens and the listener for
+// followers. After an error, the caller must call n.release.
+func (n *Node) connect(d Drivers, admit admitFunc) error {
+	n.network.admit = admit
+	natsURL := n.natsServer.clientURL(n.cfg)
+	if err := n.network.open(d, delivery.Node(n.backend.Identity().Origin), natsURL); err != nil {
+		return err
+	}
+	if n.cfg.OneTime != nil {
+		buckets, err := d.openStrictClaims(n.cfg, natsURL, n.set, n.records, n.writer, n.log)
+		if err != nil {
+			return err
+		}
+		n.oneTime.strict, n.oneTime.buckets = buckets, buckets
+	}
+	if n.cfg.Followers == nil {
+		return nil
+	}
+	return n.feed.listen(d, n.followerRequests(), n.log)
 }

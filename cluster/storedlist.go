@@ -13,13 +13,16 @@ import (
 
 // ReadDisk returns the list in the data directory of cfg, in a node without storage or peers. Opening a directory locks
 // it and starts a new epoch there, so pass a copy.
-func (d Drivers) ReadDisk(cfg Config) (*replica.Lone, error) {
+func ReadDisk(cfg Config) (*replica.Lone, error) {
+	if cfg.Drivers.OpenDisk == nil {
+		return nil, errNoStoreDrivers
+	}
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
 	}
 	checks := durable.StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck()}
-	disk, err := d.OpenDisk(cfg, checks, slog.New(slog.DiscardHandler))
+	disk, err := cfg.Drivers.OpenDisk(cfg, checks, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}

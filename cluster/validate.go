@@ -22,8 +22,8 @@ import (
 )
 
 // Validate returns an error if c is invalid. Start runs the same checks before it uses the disk or the network.
-func (d Drivers) Validate(c Config) error {
-	if err := d.checkSupports(c); err != nil {
+func (c Config) Validate() error {
+	if err := c.Drivers.checkSupports(c); err != nil {
 		return err
 	}
 	c, err := c.withDefaults()
@@ -31,7 +31,7 @@ func (d Drivers) Validate(c Config) error {
 		return err
 	}
 	if c.NATS != nil { // This comes first, because a part of a malformed password may look like a host.
-		if err := d.CheckNATS(c.NATS); err != nil {
+		if err := c.Drivers.CheckNATS(c.NATS); err != nil {
 			return fmt.Errorf("cluster: Config.NATS: %w", err)
 		}
 	}

@@ -96,8 +96,8 @@ func BenchmarkVerifyES256(b *testing.B) {
 
 func benchGuard(b *testing.B, cfg guard.Config) *guard.Guard {
 	cfg.Lifetime, cfg.Logger = lifetime, slog.New(slog.DiscardHandler)
-	node := must(drivers.Open(b.Context(), cluster.Config{
-		DataDir: b.TempDir(), Logger: cfg.Logger,
+	node := must(cluster.Open(b.Context(), cluster.Config{
+		Drivers: drivers, DataDir: b.TempDir(), Logger: cfg.Logger,
 		EmptyUntil: fixtures.EmptyUntil(),
 	}))
 	g := must(guard.New(b.Context(), node, cfg))

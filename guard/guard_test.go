@@ -77,7 +77,8 @@ var drivers = cluster.Drivers{
 
 func openMember(t *testing.T, cfg cluster.Config) *cluster.Node {
 	cfg.Logger = slog.New(slog.DiscardHandler)
-	node := must(drivers.Open(t.Context(), cfg))
+	cfg.Drivers = drivers
+	node := must(cluster.Open(t.Context(), cfg))
 	t.Cleanup(func() { node.Close() })
 	return node
 }

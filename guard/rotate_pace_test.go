@@ -30,8 +30,8 @@ func withAndWithoutRetries(t *testing.T, test func(*testing.T, guard.Config)) {
 func TestClientsThatRefreshAfter50SecondsDoNotFillTheList(t *testing.T) {
 	const devices = 25
 	withAndWithoutRetries(t, func(t *testing.T, cfg guard.Config) {
-		node := must(drivers.Open(t.Context(), cluster.Config{
-			Memory: &cluster.Memory{}, MaxRevocations: 400, Logger: slog.Default(),
+		node := must(cluster.Open(t.Context(), cluster.Config{
+			Drivers: drivers, Memory: &cluster.Memory{}, MaxRevocations: 400, Logger: slog.Default(),
 		}))
 		defer node.Close()
 		g := newGuard(t, node, cfg)

@@ -64,8 +64,9 @@ func TestAYearOfRefreshes(t *testing.T) {
 	}
 	log := captureLog(t)
 	synctest.Test(t, func(t *testing.T) {
-		node := must(drivers.Open(t.Context(), cluster.Config{
-			Memory: &cluster.Memory{}, MaxRevocations: f.maxRecords, MaxLifetime: f.month, Logger: slog.Default(),
+		node := must(cluster.Open(t.Context(), cluster.Config{
+			Drivers: drivers,
+			Memory:  &cluster.Memory{}, MaxRevocations: f.maxRecords, MaxLifetime: f.month, Logger: slog.Default(),
 		}))
 		defer node.Close()
 		g := must(guard.New(t.Context(), node, guard.Config{

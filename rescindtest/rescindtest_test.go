@@ -51,7 +51,7 @@ func TestOrders(t *testing.T) {
 // TestLikeARealNode gives both the same calls at random, and closes them near the end.
 func TestLikeARealNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		member, err := cluster.Drivers{}.Open(t.Context(), cluster.Config{
+		member, err := cluster.Open(t.Context(), cluster.Config{
 			Memory: &cluster.Memory{EmptyUntil: time.Now().Add(time.Hour)}, // Like the fake, it has no start time.
 			Logger: slog.New(slog.DiscardHandler),
 		})

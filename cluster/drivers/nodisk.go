@@ -8,7 +8,6 @@ import (
 
 	"rescind/cluster"
 	"rescind/internal/storage/durable"
-	"rescind/internal/storage/durable"
 )
 
 func openDisk(cluster.Config, durable.StoreKeys, *slog.Logger) (durable.Disk, error) {

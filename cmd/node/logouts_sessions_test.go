@@ -318,8 +318,8 @@ func (tr *trial) makeBackup() (err error) {
 	if err != nil {
 		return err
 	}
-	earlier, err := drivers.All.Start(cluster.Config{
-		Cluster: cfg.Cluster.Name, Name: "earlier", Key: key, DataDir: tr.file(tr.user),
+	earlier, err := cluster.Start(cluster.Config{
+		Drivers: drivers.All, Cluster: cfg.Cluster.Name, Name: "earlier", Key: key, DataDir: tr.file(tr.user),
 		Logger: slog.New(slog.DiscardHandler), EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {

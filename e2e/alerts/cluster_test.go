@@ -98,8 +98,9 @@ func wrongClock(f *fixture) (fault, fix func()) {
 	fault = func() {
 		ahead.Store(int64(20 * time.Second))
 		var err error
-		d, err = drivers.All.Start(cluster.Config{
-			Name: "d", Key: f.key(), DataDir: f.path("d"), Logger: slog.New(slog.DiscardHandler), ServeStale: true,
+		d, err = cluster.Start(cluster.Config{
+			Drivers: drivers.All,
+			Name:    "d", Key: f.key(), DataDir: f.path("d"), Logger: slog.New(slog.DiscardHandler), ServeStale: true,
 			Gossip: &cluster.Gossip{Bind: "127.0.0.1:0", Join: a.settings["gossip.join"].([]string)},
 			Now:    func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) },
 		})

@@ -65,7 +65,8 @@ func runNode(config []byte) error {
 	if c.NATS != "" {
 		cfg.NATS = &cluster.NATS{URL: c.NATS}
 	}
-	n, err := drivers.All.Start(cfg)
+	cfg.Drivers = drivers.All
+	n, err := cluster.Start(cfg)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 
 // startBeforeReplica runs p in front of one node that keeps its list in memory and forwards the claim groups.
 func startBeforeReplica(t *testing.T, p proxy) string {
-	node, err := drivers.All.Open(t.Context(), cluster.Config{Memory: &cluster.Memory{}, Logger: quiet})
+	node, err := cluster.Open(t.Context(), cluster.Config{Drivers: drivers.All, Memory: &cluster.Memory{}, Logger: quiet})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -113,8 +113,9 @@ var quiet = slog.New(slog.DiscardHandler)
 
 func open(t testing.TB, name string, join []string) *cluster.Node {
 	t.Helper()
-	node, err := drivers.All.Start(cluster.Config{
-		Name: name, DataDir: t.TempDir(), JoinTimeout: time.Second, Bootstrap: join == nil, Logger: quiet,
+	node, err := cluster.Start(cluster.Config{
+		Drivers: drivers.All,
+		Name:    name, DataDir: t.TempDir(), JoinTimeout: time.Second, Bootstrap: join == nil, Logger: quiet,
 		Gossip:     &cluster.Gossip{Bind: "127.0.0.1:0", Join: join},
 		ServeStale: true, // Two nodes cannot be named members.
 		EmptyUntil: fixtures.EmptyUntil(),

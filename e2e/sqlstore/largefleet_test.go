@@ -193,7 +193,8 @@ func TestLargeFleetWithANewStoreWaitsForItsSeed(t *testing.T) {
 		cfg := cluster.Config{SQL: poolOf(t, d.URL()), Key: clusterKey, Logger: log.logger()}
 		withGossip(silent.Addr().String())(&cfg)
 		starts.Go(func() {
-			if n, err := drivers.All.Open(ctx, cfg); err == nil {
+			cfg.Drivers = drivers.All
+			if n, err := cluster.Open(ctx, cfg); err == nil {
 				t.Error("a replica is ready")
 				n.Close()
 			}

@@ -125,7 +125,7 @@ func TestWrongURLs(t *testing.T) {
 
 	absent := poolOf(t, "postgres://app:"+password+"@"+must(proc.FreeAddr())(t)+"/app")
 	log := new(logbook)
-	n := must(drivers.All.Start(cluster.Config{SQL: absent, Key: clusterKey, Logger: log.logger()}))(t)
+	n := must(cluster.Start(cluster.Config{Drivers: drivers.All, SQL: absent, Key: clusterKey, Logger: log.logger()}))(t)
 	defer n.Close()
 	fixtures.Eventually(t, "a warning", func() bool { return strings.Contains(log.String(), "waiting for the database") })
 	wantError(t, errors.New(n.Status().Reasons[0].Text+log.String()), "connection refused")

@@ -221,7 +221,7 @@ func TestUnusualURLsWaitOutAnOutage(t *testing.T) {
 // wantWaiting fails unless a replica waits for db, and logs a cause that mentions want.
 func wantWaiting(t *testing.T, db *sql.DB, want string) {
 	log := new(logbook)
-	n := must(drivers.All.Start(cluster.Config{SQL: db, Key: clusterKey, Logger: log.logger()}))(t)
+	n := must(cluster.Start(cluster.Config{Drivers: drivers.All, SQL: db, Key: clusterKey, Logger: log.logger()}))(t)
 	defer n.Close()
 	if !fixtures.Poll(func() bool { return strings.Contains(log.String(), "waiting for the database") }) {
 		t.Errorf("the replica does not wait: %s", log)

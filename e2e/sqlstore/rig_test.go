@@ -128,7 +128,8 @@ func tryOpen(t testing.TB, db *sql.DB, changes ...func(*cluster.Config)) (replic
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	defer cancel()
-	n, err := drivers.All.Open(ctx, cfg)
+	cfg.Drivers = drivers.All
+	n, err := cluster.Open(ctx, cfg)
 	t.Cleanup(func() {
 		if n != nil {
 			n.Close()

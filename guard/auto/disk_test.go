@@ -31,7 +31,8 @@ import (
 
 func openMember(t *testing.T, cfg cluster.Config) *cluster.Node {
 	cfg.Logger, cfg.EmptyUntil = quiet, fixtures.EmptyUntil()
-	node := must(drivers.All.Open(t.Context(), cfg))
+	cfg.Drivers = drivers.All
+	node := must(cluster.Open(t.Context(), cfg))
 	t.Cleanup(func() { node.Close() })
 	return node
 }

@@ -80,7 +80,8 @@ func TestFollowerOfAMemberWithADisk(t *testing.T) {
 			return storetest.OpenBlankDisk(cfg.DataDir)
 		},
 	}
-	member, err := drivers.Open(t.Context(), cluster.Config{
+	member, err := cluster.Open(t.Context(), cluster.Config{
+		Drivers:     drivers,
 		DataDir:     t.TempDir(),
 		Key:         clusterKey,
 		MaxLifetime: time.Hour,

@@ -44,7 +44,7 @@ func TestAYearOfSessions(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		config := cluster.Config{Memory: &cluster.Memory{}, MaxLifetime: month, Logger: quiet}
-		node := must(cluster.Drivers{}.Open(t.Context(), config))
+		node := must(cluster.Open(t.Context(), config))
 		defer node.Close()
 		withRows := memberWithStore{Node: node, store: sessionstore.NewMemory()}
 		time.Sleep(time.Minute) // The list refuses logins from before its start.

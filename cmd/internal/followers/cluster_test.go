@@ -21,8 +21,9 @@ const day = 24 * time.Hour
 // single starts a cluster of one member. Two of them have the same name and key, unless they share dir.
 func single(t *testing.T, dir string, lifetime time.Duration) *cluster.Node {
 	t.Helper()
-	n := must(drivers.All.Open(t.Context(), cluster.Config{
-		Name: "m", Key: secret, DataDir: dir, Logger: quiet, MaxLifetime: lifetime, MaxRevocations: 5000,
+	n := must(cluster.Open(t.Context(), cluster.Config{
+		Drivers: drivers.All,
+		Name:    "m", Key: secret, DataDir: dir, Logger: quiet, MaxLifetime: lifetime, MaxRevocations: 5000,
 		Followers:  &cluster.Followers{Listen: "127.0.0.1:0", Limits: stream.Limits{AllowAll: true}},
 		EmptyUntil: fixtures.EmptyUntil(),
 	}))

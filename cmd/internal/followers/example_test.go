@@ -17,7 +17,9 @@ func Example() {
 	ctx := context.Background()
 	dir, _ := os.MkdirTemp("", "rescind")
 	defer os.RemoveAll(dir)
-	member, err := drivers.All.Open(ctx, cluster.Config{DataDir: dir, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}})
+	member, err := cluster.Open(ctx, cluster.Config{
+		Drivers: drivers.All, DataDir: dir, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+	})
 	if err != nil {
 		log.Fatal(err)
 	}

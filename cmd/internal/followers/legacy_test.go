@@ -53,7 +53,8 @@ func firstReleaseBackup(t *testing.T, used, revoked rescind.Token) *bytes.Buffer
 }
 
 func openLegacyMember(t *testing.T) *cluster.Node {
-	n, err := drivers.All.Open(t.Context(), cluster.Config{
+	n, err := cluster.Open(t.Context(), cluster.Config{
+		Drivers: drivers.All,
 		Cluster: "c", Name: "member", Key: legacySecret, DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},
 		EmptyUntil: fixtures.EmptyUntil(),

@@ -17,7 +17,8 @@ func TestFollowerTakesTheStartTimeOfANewList(t *testing.T) {
 		Key: secret, DataDir: t.TempDir(), Logger: quiet, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
 	}
 	older := rescind.Token{Issuer: "app", ID: "older", IssuedAt: rescind.MillisOf(time.Now().Add(-time.Second))}
-	member := must(drivers.All.Start(cfg))
+	cfg.Drivers = drivers.All
+	member := must(cluster.Start(cfg))
 	t.Cleanup(func() { member.Close() })
 
 	// The follower connects while the member still waits for its start time.
@@ -40,7 +41,7 @@ func TestFollowerTakesTheStartTimeOfANewList(t *testing.T) {
 	cfg.Followers.Listen, cfg.EmptyUntil = member.FollowAddr(), fixtures.EmptyUntil()
 	member.Close()
 	fixtures.Eventually(t, "the member has its port again", func() bool {
-		restarted, err := drivers.All.Start(cfg)
+		restarted, err := cluster.Start(cfg)
 		if err == nil {
 			member = restarted
 		}

@@ -63,7 +63,8 @@ func members(t *testing.T, count int) (nodes []*cluster.Node, parents []string) 
 			cfg.Gossip = &cluster.Gossip{Bind: "127.0.0.1:0", Join: seeds}
 			cfg.ServeStale = true // The cluster is open.
 		}
-		n, err := drivers.All.Start(cfg)
+		cfg.Drivers = drivers.All
+		n, err := cluster.Start(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -34,7 +34,8 @@ func loneMember(t *testing.T, change func(*cluster.Config)) *cluster.Node {
 	if cfg.NATS != nil && cfg.SharedLog == nil {
 		cfg.Members = []string{cfg.Name}
 	}
-	n := must(drivers.All.Open(t.Context(), cfg))
+	cfg.Drivers = drivers.All
+	n := must(cluster.Open(t.Context(), cfg))
 	t.Cleanup(func() { n.Close() })
 	return n
 }

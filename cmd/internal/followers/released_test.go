@@ -81,7 +81,8 @@ func (r *recording) member(cfg cluster.Config) *cluster.Node {
 	cfg.ServeStale = cfg.DataDir != "" && cfg.NATS != nil // The recorded member belongs to an open cluster.
 	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
 	defer cancel()
-	n, err := drivers.All.Open(ctx, cfg)
+	cfg.Drivers = drivers.All
+	n, err := cluster.Open(ctx, cfg)
 	if err != nil {
 		r.t.Fatal(err)
 	}

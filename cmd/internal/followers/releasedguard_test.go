@@ -63,8 +63,9 @@ func (r *recording) withCopyInBubble(member *cluster.Node, test func(*testing.T,
 	var backup bytes.Buffer
 	must(member.Backup(r.t.Context(), &backup))
 	r.InBubble(r.t, func(t *testing.T, _ *recorded.Recording) {
-		node := must(drivers.All.Open(t.Context(), cluster.Config{
-			Key: recorded.Key, Memory: &cluster.Memory{EmptyUntil: time.Now().Add(time.Hour)}, Logger: quiet,
+		node := must(cluster.Open(t.Context(), cluster.Config{
+			Drivers: drivers.All,
+			Key:     recorded.Key, Memory: &cluster.Memory{EmptyUntil: time.Now().Add(time.Hour)}, Logger: quiet,
 		}))
 		t.Cleanup(func() { node.Close() })
 		must(node.Restore(t.Context(), &backup))

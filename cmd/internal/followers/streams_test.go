@@ -179,7 +179,8 @@ func TestStreamsEndWhereTheNodeCannotKnow(t *testing.T) {
 		if i == 0 {
 			cfg.Now = skewed(&memberSkew)
 		}
-		n := must(drivers.All.Start(cfg))
+		cfg.Drivers = drivers.All
+		n := must(cluster.Start(cfg))
 		t.Cleanup(func() { n.Close() })
 		nodes, seeds = append(nodes, n), append(seeds, n.GossipAddr())
 	}

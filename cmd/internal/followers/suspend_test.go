@@ -97,8 +97,8 @@ func TestSuspendNeedsAMember(t *testing.T) {
 func TestDecisionsSurviveBackupsAndRestarts(t *testing.T) {
 	t.Parallel()
 	member := func(dir string) *cluster.Node {
-		n := must(drivers.All.Open(t.Context(), cluster.Config{
-			Name: "m", Key: secret, DataDir: dir, Logger: quiet,
+		n := must(cluster.Open(t.Context(), cluster.Config{
+			Drivers: drivers.All, Name: "m", Key: secret, DataDir: dir, Logger: quiet,
 			EmptyUntil: fixtures.EmptyUntil(),
 		}))
 		t.Cleanup(func() { n.Close() })

@@ -42,7 +42,8 @@ func (b *backend) Start() (guard.Node, error) {
 	if cfg, err = cfg.WithStoredKey(b.starting); err != nil {
 		return nil, opening.Error(b.Package, err)
 	}
-	if b.node, err = b.Drivers.Start(cfg); err != nil {
+	cfg.Drivers = b.Drivers
+	if b.node, err = cluster.Start(cfg); err != nil {
 		return nil, opening.Error(b.Package, err)
 	}
 	return b.node, nil

@@ -11,7 +11,7 @@ import (
 
 // This is the dashboard's verdict on a node that is shutting down.
 func ExampleProblems() {
-	node, err := cluster.Drivers{}.Open(context.Background(),
+	node, err := cluster.Open(context.Background(),
 		cluster.Config{Name: "api-1", Memory: &cluster.Memory{}, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		fmt.Println(err)

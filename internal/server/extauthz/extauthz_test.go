@@ -53,8 +53,8 @@ type rig struct {
 func newRig(t testing.TB, options ...grpc.ServerOption) *rig {
 	t.Helper()
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
-	node, err := drivers.All.Open(t.Context(), cluster.Config{
-		Name: "a", DataDir: t.TempDir(), Logger: quiet,
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		Drivers: drivers.All, Name: "a", DataDir: t.TempDir(), Logger: quiet,
 		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {

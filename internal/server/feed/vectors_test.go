@@ -163,7 +163,8 @@ var drivers = cluster.Drivers{
 func openVectorNode(t *testing.T) *cluster.Node {
 	t.Helper()
 	started := time.Now()
-	node, err := drivers.Open(t.Context(), cluster.Config{
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		Drivers: drivers,
 		DataDir: t.TempDir(), Cluster: clusterName, Key: clusterKey, Logger: slog.New(slog.DiscardHandler),
 		EmptyUntil: vectorsNow.Time().Add(time.Hour),
 		Followers:  &cluster.Followers{Listen: "127.0.0.1:0"},

@@ -90,7 +90,8 @@ func suspensionVectors(t *testing.T, jwks []byte) (vectors []vector) {
 
 func frozenNode(t *testing.T, now rescind.Millis) *cluster.Node {
 	t.Helper()
-	node, err := drivers.Open(t.Context(), cluster.Config{
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		Drivers: drivers,
 		DataDir: t.TempDir(), Cluster: clusterName, Key: clusterKey, Logger: slog.New(slog.DiscardHandler),
 		Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, Now: now.Time, EmptyUntil: now.Time().Add(time.Hour),
 	})

@@ -48,8 +48,9 @@ func newCluster(t *testing.T) ([]*apitest.Rig, *netfault.Link) {
 		var node *cluster.Node
 		var err error
 		fixtures.Poll(func() bool { // A busy machine can exceed the timeout of the embedded server's start.
-			node, err = drivers.All.Start(cluster.Config{
-				Name: fmt.Sprint("n", i), DataDir: t.TempDir(), NATS: nats, VersionWait: 100 * time.Millisecond,
+			node, err = cluster.Start(cluster.Config{
+				Drivers: drivers.All,
+				Name:    fmt.Sprint("n", i), DataDir: t.TempDir(), NATS: nats, VersionWait: 100 * time.Millisecond,
 				Members: []string{"n0", "n1", "n2"}, Logger: slog.New(slog.DiscardHandler),
 				EmptyUntil: fixtures.EmptyUntil(),
 			})
@@ -167,8 +168,9 @@ func logOutUnconfirmed(t *testing.T, r *apitest.Rig, ack string) (raw string, re
 // TestWaitingRequestsAreBounded: 1,000 checks with an invented version wait, the
 // next is refused at once, and nobody else notices.
 func TestWaitingRequestsAreBounded(t *testing.T) {
-	node, err := drivers.All.Open(t.Context(), cluster.Config{
-		Name: "a", DataDir: t.TempDir(), VersionWait: time.Minute, Logger: slog.New(slog.DiscardHandler),
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		Drivers: drivers.All,
+		Name:    "a", DataDir: t.TempDir(), VersionWait: time.Minute, Logger: slog.New(slog.DiscardHandler),
 		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {

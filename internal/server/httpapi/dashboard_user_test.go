@@ -234,7 +234,9 @@ func TestTheFormsWithATokenThatADefaultRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			log := slog.New(slog.DiscardHandler)
-			node, err := drivers.All.Open(t.Context(), cluster.Config{DataDir: t.TempDir(), EmptyUntil: c.emptyUntil, Logger: log})
+			node, err := cluster.Open(t.Context(), cluster.Config{
+				Drivers: drivers.All, DataDir: t.TempDir(), EmptyUntil: c.emptyUntil, Logger: log,
+			})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -25,7 +25,7 @@ func Example() {
 		return
 	}
 	defer os.RemoveAll(dir)
-	node, err := drivers.All.Open(ctx, cluster.Config{Name: "api-1", DataDir: dir, Logger: quiet})
+	node, err := cluster.Open(ctx, cluster.Config{Drivers: drivers.All, Name: "api-1", DataDir: dir, Logger: quiet})
 	if err != nil {
 		fmt.Println(err)
 		return

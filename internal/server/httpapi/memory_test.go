@@ -45,7 +45,8 @@ func withReplica(t *testing.T, test func(t *testing.T, restart func(...func(*clu
 			for _, change := range changes {
 				change(&cfg)
 			}
-			node := need(drivers.All.Open(t.Context(), cfg))
+			cfg.Drivers = drivers.All
+			node := need(cluster.Open(t.Context(), cfg))
 			t.Cleanup(func() { node.Close() })
 			r.node = node
 			r.issuer = need(issuer.New(issuer.Config{Issuer: "https://own.example", Keys: r.keys, Checker: node, Revoker: node}))

@@ -36,9 +36,9 @@ const smallList = 100
 func newRecordsRig(t *testing.T, only issuer.Only, clientRate float64) *recordsRig {
 	t.Helper()
 	quiet := slog.New(slog.DiscardHandler)
-	node := must(drivers.All.Open(t.Context(),
+	node := must(cluster.Open(t.Context(),
 		cluster.Config{
-			DataDir: t.TempDir(), Logger: quiet, MaxRevocations: smallList,
+			Drivers: drivers.All, DataDir: t.TempDir(), Logger: quiet, MaxRevocations: smallList,
 			EmptyUntil: fixtures.EmptyUntil(),
 		}))
 	t.Cleanup(func() { node.Close() })

@@ -209,8 +209,8 @@ func TestBackchannelLogoutOnceInTheCluster(t *testing.T) {
 		if i > 0 {
 			g.Join = []string{nodes[0].GossipAddr()}
 		}
-		n, err := drivers.All.Start(cluster.Config{
-			Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
+		n, err := cluster.Start(cluster.Config{
+			Drivers: drivers.All, Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
 			ServeStale: true, // Two disks are an open cluster.
 			Logger:     slog.New(slog.DiscardHandler),
 			EmptyUntil: fixtures.EmptyUntil(),

@@ -187,7 +187,8 @@ func (e entrance) checkLogout(t *testing.T, user, path, place, state string) {
 func TestLogoutEndsARefreshTokenWhereverItIsSent(t *testing.T) {
 	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
-	member := must(drivers.All.Open(t.Context(), cluster.Config{
+	member := must(cluster.Open(t.Context(), cluster.Config{
+		Drivers: drivers.All,
 		DataDir: t.TempDir(), Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, Logger: quiet,
 		EmptyUntil: fixtures.EmptyUntil(),
 	}))
@@ -262,8 +263,8 @@ func TestOldRefreshTokenOfTheOwnIssuerEndsNoLaterLogin(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) {
 				ctx := t.Context()
-				node := must(drivers.All.Open(ctx, cluster.Config{
-					DataDir: dir, Logger: quiet,
+				node := must(cluster.Open(ctx, cluster.Config{
+					Drivers: drivers.All, DataDir: dir, Logger: quiet,
 					EmptyUntil: fixtures.EmptyUntil(),
 				}))
 				defer node.Close()

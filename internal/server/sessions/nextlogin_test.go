@@ -21,8 +21,8 @@ func midSecond(t *testing.T, test func(*testing.T, *apitest.Rig)) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(300 * time.Millisecond)
-		node := must(drivers.All.Open(t.Context(), cluster.Config{
-			DataDir: dir, Logger: quiet,
+		node := must(cluster.Open(t.Context(), cluster.Config{
+			Drivers: drivers.All, DataDir: dir, Logger: quiet,
 			EmptyUntil: fixtures.EmptyUntil(),
 		}))
 		defer node.Close()

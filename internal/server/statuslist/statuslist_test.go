@@ -12,9 +12,9 @@ import (
 )
 
 func BenchmarkList(b *testing.B) {
-	node, err := drivers.All.Open(b.Context(),
+	node, err := cluster.Open(b.Context(),
 		cluster.Config{
-			Name: "a", DataDir: b.TempDir(), Logger: slog.New(slog.DiscardHandler),
+			Drivers: drivers.All, Name: "a", DataDir: b.TempDir(), Logger: slog.New(slog.DiscardHandler),
 			EmptyUntil: fixtures.EmptyUntil(),
 		})
 	if err != nil {

@@ -29,9 +29,9 @@ func NewLogoutRig(t testing.TB) *Rig {
 // from the header.
 func NewCheckingRig(t *testing.T, header string) *Rig {
 	t.Helper()
-	node, err := drivers.All.Open(t.Context(),
+	node, err := cluster.Open(t.Context(),
 		cluster.Config{
-			Name: "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+			Drivers: drivers.All, Name: "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 			EmptyUntil: fixtures.EmptyUntil(),
 		})
 	if err != nil {
@@ -137,8 +137,8 @@ func NewStatusListRig(t testing.TB, n interface {
 // NewSuspensionRig returns an API on a real node.
 func NewSuspensionRig(t *testing.T, change ...func(*httpapi.Config)) (*Rig, *cluster.Node) {
 	t.Helper()
-	node, err := drivers.All.Open(t.Context(), cluster.Config{
-		DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		Drivers: drivers.All, DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {

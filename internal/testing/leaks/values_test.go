@@ -176,7 +176,8 @@ func (b *bed) nodes() []any {
 	key := b.plant("a node's cluster key")
 	digests := keys.OfDigests(key, "shop")
 	b.secrets["the key of a node's digests"] = digests[:]
-	node := must(drivers.All.Start(cluster.Config{
+	node := must(cluster.Start(cluster.Config{
+		Drivers:       drivers.All,
 		Cluster:       "shop",
 		Key:           key,
 		TransportKeys: [][]byte{b.plant("a transport key")},

@@ -42,7 +42,8 @@ func start(t *testing.T, cfg cluster.Config, name string) *cluster.Node {
 	if cfg.SharedLog == nil {
 		cfg.DataDir = t.TempDir()
 	}
-	n, err := drivers.All.Start(cfg)
+	cfg.Drivers = drivers.All
+	n, err := cluster.Start(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

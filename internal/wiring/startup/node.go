@@ -53,7 +53,8 @@ func Start(ctx context.Context, cfg *config.Config, opts Options) (Node, error) 
 	if c, err = c.WithStoredKey(ctx); err != nil {
 		return nil, err
 	}
-	member, err := drivers.All.Start(c)
+	c.Drivers = drivers.All
+	member, err := cluster.Start(c)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +84,8 @@ func Validate(cfg *config.Config, opts Options) error {
 	if c.DataDir == "" && c.SQL == nil && c.Memory == nil {
 		c.DataDir = "." // Only a node that starts needs its directory; see config.Loader.StartsNode.
 	}
-	return drivers.All.Validate(c)
+	c.Drivers = drivers.All
+	return c.Validate()
 }
 
 // checkDiskStore refuses the settings that need the storage engine, if the program was built without the engine.

@@ -84,7 +84,7 @@ func checkDatabase(ctx context.Context, cfg *config.Config) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotCompared, err)
 	}
-	node, err := cluster.Drivers{}.Open(ctx, cluster.Config{
+	node, err := cluster.Open(ctx, cluster.Config{
 		Cluster:        cfg.Cluster.Name,
 		Name:           "command",
 		Key:            key,
@@ -115,7 +115,8 @@ func checkDirectory(cfg *config.Config) error {
 	if err := os.CopyFS(member.DataDir, os.DirFS(cfg.Data.Dir)); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotCompared, err)
 	}
-	list, err := drivers.All.ReadDisk(member)
+	member.Drivers = drivers.All
+	list, err := cluster.ReadDisk(member)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotCompared, err)
 	}

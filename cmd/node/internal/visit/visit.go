@@ -60,7 +60,7 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 		return nil, err
 	}
 
-	node, err := cluster.Drivers{}.Open(ctx, cluster.Config{
+	node, err := cluster.Open(ctx, cluster.Config{
 		Cluster:        cfg.Cluster,
 		Name:           "command",
 		Key:            key,

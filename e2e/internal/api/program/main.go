@@ -124,7 +124,8 @@ type ownNode struct {
 }
 
 func (n *ownNode) Start() (_ guard.Node, err error) {
-	n.Node, err = drivers.All.Open(context.Background(), n.config)
+	n.config.Drivers = drivers.All
+	n.Node, err = cluster.Open(context.Background(), n.config)
 	return n.Node, err
 }
 
