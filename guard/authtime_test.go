@@ -88,11 +88,12 @@ func TestOnlyIgnoringAuthTimeIsAChangeOfSettings(t *testing.T) {
 			wantErr(t, g.LogoutUser(t.Context(), "ada"), nil)
 			time.Sleep(time.Minute)
 
-			if found := newGuard(t, g.Node(), guard.Config{}).Verifier().NamingProblems(); len(found) > 0 {
+			if found := newGuard(t, g.Node(), guard.Config{}).Verifier().NameKeeper().NamingProblems(); len(found) > 0 {
 				t.Errorf("the default gives %v", found)
 			}
 			ignoring := newGuard(t, g.Node(), guard.Config{Issuer: token.TrustedIssuer{IgnoreAuthTime: true}})
-			if found := ignoring.Verifier().NamingProblems(); len(found) != 1 || found[0].Setting != "auth-time" {
+			if found := ignoring.Verifier().NameKeeper().NamingProblems(); len(found) != 1 ||
+				found[0].Setting != "auth-time" {
 				t.Errorf("IgnoreAuthTime gives %v", found)
 			}
 		})

@@ -93,7 +93,7 @@ func New(ctx context.Context, node Node, cfg Config) (*Guard, error) {
 	if err := g.checkNames(); err != nil {
 		return nil, errors.Join(err, g.Close())
 	}
-	g.host.Go(g.verifier.WatchNames)
+	g.host.Go(g.verifier.NameKeeper().WatchNames)
 	return g, nil
 }
 
@@ -154,7 +154,7 @@ func newGuard(ctx context.Context, node Node, cfg Config, maxLifetime time.Durat
 	logouts.Quota = &logout.Quota{Lifetime: cfg.Lifetime}
 	logouts.Warnings = &logout.Warnings{
 		OfIssuer:  warningsInFields(verifier.Warnings),
-		OfSubject: warningsInFields(verifier.SubjectWarnings),
+		OfSubject: warningsInFields(verifier.Report().SubjectWarnings),
 	}
 	logouts.ReportWarnings = mismatches.noteWarnings
 
@@ -211,7 +211,7 @@ func checkLifetime(lifetime time.Duration, node Node) error {
 // opened, and leaves open a node that was passed to New. It is safe to call twice.
 func (g *Guard) Close() error {
 	if wasClosed := g.closed.Swap(true); !wasClosed && g.backend.Get() != nil {
-		g.verifier.RenewLinks(context.Background())
+		g.verifier.NameKeeper().RenewLinks(context.Background())
 	}
 	g.host.Close()
 	defer g.verifier.Close()
@@ -263,7 +263,7 @@ func (g *Guard) Ready(w http.ResponseWriter, _ *http.Request) {
 	keys := g.status().Keys
 	lacksKeys := keys.URL != "" && keys.Keys == 0
 	isLoading := g.node.Check(rescind.Token{}) == rescind.Unknown
-	if g.closed.Load() || lacksKeys || isLoading || g.verifier.CheckNames() != nil {
+	if g.closed.Load() || lacksKeys || isLoading || g.verifier.NameKeeper().CheckNames() != nil {
 		problem.WriteToUser(w, problem.ErrNotReady, realm)
 		return
 	}
@@ -281,6 +281,6 @@ func (g *Guard) ReadyFresh(w http.ResponseWriter, r *http.Request) {
 }
 
 func (g *Guard) status() token.IssuerStatus {
-	status, _ := g.verifier.Issuer(g.issuer.Get().Issuer)
+	status, _ := g.verifier.Report().Issuer(g.issuer.Get().Issuer)
 	return status
 }

@@ -162,7 +162,7 @@ func (g *Guard) revokeUser(ctx context.Context, user string, action logout.Actio
 	}
 
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: g.issuer.Get().Issuer, ID: user}
-	before, complete := g.verifier.UserCompanions(key)
+	before, complete := g.verifier.Planner().UserCompanions(key)
 	req := logout.Target{Revocation: rescind.Revocation{Key: key}, Before: before, Action: action}
 	if err := g.revokeByName(rescind.AsAdministrator(ctx), req); err != nil {
 		return err
@@ -218,7 +218,7 @@ func (g *Guard) hasSeenOnlyOtherForms(field, id string) bool {
 	if field == "sid" {
 		return g.status().WithSession
 	}
-	return len(g.verifier.SubjectWarnings(g.issuer.Get().Issuer, id)) > 0
+	return len(g.verifier.Report().SubjectWarnings(g.issuer.Get().Issuer, id)) > 0
 }
 
 // checkNotAToken returns an error if the application has passed one of its tokens in place of a user.

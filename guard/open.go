@@ -90,7 +90,7 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 	if records {
 		g.recordSettings(ctx, recorder, cfg)
 	}
-	g.host.Go(g.verifier.WatchNames)
+	g.host.Go(g.verifier.NameKeeper().WatchNames)
 	return g, nil
 }
 

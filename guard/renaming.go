@@ -20,7 +20,7 @@ func (g *Guard) requireNames(cfg Config, ownsMember bool) {
 	if ownsMember {
 		rules.Recall = g.recall
 	}
-	g.verifier.RequireNames(rules)
+	g.verifier.NameKeeper().RequireNames(rules)
 }
 
 // recall implements issuernames.Rules.Recall. If the table cannot be read, only the list has evidence.
@@ -37,7 +37,7 @@ func (g *Guard) recall() issuernames.Past {
 // checkNames returns an error if the guard's settings would revive a record. If the node is not ready, the comparison
 // takes place before the first token is accepted.
 func (g *Guard) checkNames() error {
-	err := g.verifier.CheckNames()
+	err := g.verifier.NameKeeper().CheckNames()
 	if err == nil || errors.Is(err, token.ErrNotReady) {
 		return nil
 	}

@@ -160,7 +160,7 @@ func TestSuspensionRefusesTokensDatedAfterItsEnd(t *testing.T) {
 		t.Helper()
 		for name, err := range map[string]error{
 			"check":   errorOf(k.Verifier.Verify(session.AccessToken)),
-			"explain": k.Verifier.Explain(session.AccessToken).Err,
+			"explain": k.Verifier.Report().Explain(session.AccessToken).Err,
 			"refresh": errorOf(k.Issuer.Refresh(ctx, session.RefreshToken)),
 		} {
 			if !errors.Is(err, want) {
@@ -169,7 +169,8 @@ func TestSuspensionRefusesTokensDatedAfterItsEnd(t *testing.T) {
 		}
 	}
 	want(rescind.ErrSuspended)
-	if advice := k.Verifier.Explain(session.AccessToken).Diagnosis.Advice; !strings.Contains(advice, "suspended until") {
+	advice := k.Verifier.Report().Explain(session.AccessToken).Diagnosis.Advice
+	if !strings.Contains(advice, "suspended until") {
 		t.Errorf("the explanation is %q", advice)
 	}
 	if _, err := k.Verifier.VerifyToEndSession(session.AccessToken); err != nil {

@@ -28,7 +28,7 @@ func TestBorrowedToken(t *testing.T) {
 		if _, err := v.Verify(good); err != nil {
 			t.Fatal(err)
 		}
-		if st := v.CacheStats(); st.Hits != 1 {
+		if st := v.Report().CacheStats(); st.Hits != 1 {
 			t.Fatalf("the good token is found %d times in the cache, want once", st.Hits)
 		}
 	}

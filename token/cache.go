@@ -63,13 +63,13 @@ type CacheStats struct {
 
 // CacheStats returns the current cache statistics, which are all 0 if the cache is disabled. It is safe for
 // concurrent use.
-func (v *Verifier) CacheStats() (st CacheStats) {
-	st.Signatures, st.SignatureHits = v.signatures.stats()
-	if v.cache.Get() == nil {
+func (rep Reporter) CacheStats() (st CacheStats) {
+	st.Signatures, st.SignatureHits = rep.v.signatures.stats()
+	if rep.v.cache.Get() == nil {
 		return st
 	}
-	for i := range v.cache.Get().shards {
-		s := &v.cache.Get().shards[i]
+	for i := range rep.v.cache.Get().shards {
+		s := &rep.v.cache.Get().shards[i]
 		st.Hits += s.hits.Load()
 		st.Misses += s.misses.Load()
 		s.mu.RLock()

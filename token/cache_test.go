@@ -16,13 +16,13 @@ func TestCacheStats(t *testing.T) {
 		}
 	}
 	v.Verify("no token")
-	st := v.CacheStats()
+	st := v.Report().CacheStats()
 	if st.Hits != 2 || st.Misses != 2 || st.Tokens != 1 || st.Bytes < len(raw) {
 		t.Errorf("%+v", st)
 	}
 	off := newVerifier(t, nil, func(c *VerifierConfig) { c.CacheTokens = -1 }, hsIssuer())
 	off.Verify(raw)
-	if st := off.CacheStats(); st != (CacheStats{}) {
+	if st := off.Report().CacheStats(); st != (CacheStats{}) {
 		t.Errorf("a cache that is off counts: %+v", st)
 	}
 }
@@ -44,7 +44,7 @@ func TestCachedVerifyDoesNotAllocate(t *testing.T) {
 // fullCacheVerifier returns a verifier whose cache holds tokens tokens, and has no space for more.
 func fullCacheVerifier(t *testing.T, tokens int) *Verifier {
 	v := newVerifier(t, nil, func(c *VerifierConfig) { c.CacheTokens = tokens }, hsIssuer())
-	for i := 0; v.CacheStats().Tokens < tokens; i++ {
+	for i := 0; v.Report().CacheStats().Tokens < tokens; i++ {
 		must(v.Verify(signHS(hsHeader, payload(fmt.Sprintf(`"filler":%d`, i)))))
 	}
 	return v
@@ -61,7 +61,7 @@ func TestFullCacheAdmitsAnHMACTokenAtItsSecondSight(t *testing.T) {
 			}
 		}
 	}
-	if held := v.CacheStats().Tokens; held != cacheShards {
+	if held := v.Report().CacheStats().Tokens; held != cacheShards {
 		t.Errorf("the cache holds %d tokens, want %d", held, cacheShards)
 	}
 }
@@ -70,13 +70,13 @@ func TestFullCacheAdmitsAnHMACTokenAtItsSecondSight(t *testing.T) {
 func TestFullCacheServesInterleavedVisits(t *testing.T) {
 	const visitors, requests = 300, 10
 	v := fullCacheVerifier(t, 200*cacheShards)
-	before := v.CacheStats().Hits
+	before := v.Report().CacheStats().Hits
 	for range requests {
 		for i := range visitors {
 			must(v.Verify(signHS(hsHeader, payload(fmt.Sprintf(`"n":%d`, i)))))
 		}
 	}
-	if hits := v.CacheStats().Hits - before; hits < visitors*requests/2 {
+	if hits := v.Report().CacheStats().Hits - before; hits < visitors*requests/2 {
 		t.Errorf("%d of %d requests hit the cache, want over half", hits, visitors*requests)
 	}
 }
@@ -103,7 +103,7 @@ func TestCacheFollowsLiveTokens(t *testing.T) {
 		}
 		tokens = append(tokens, raw)
 	}
-	if held := v.CacheStats().Tokens; held > 2*live {
+	if held := v.Report().CacheStats().Tokens; held > 2*live {
 		t.Errorf("%d tokens are remembered, and %d are live", held, live)
 	}
 	for _, raw := range tokens[len(tokens)-live:] {

@@ -30,7 +30,7 @@ func TestCacheBoundsTheMemoryOfLargeTokens(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if used, st := heapBytes()-before, v.CacheStats(); used > bound || st.Tokens == 0 {
+		if used, st := heapBytes()-before, v.Report().CacheStats(); used > bound || st.Tokens == 0 {
 			t.Errorf("%s: %d tokens take %d bytes, and count as %d", claim[0], st.Tokens, used, st.Bytes)
 		}
 	}
@@ -41,13 +41,13 @@ func TestTokenThatExceedsTheCacheEvictsNothing(t *testing.T) {
 	for i := range 50 {
 		v.Verify(signHS(hsHeader, payload(fmt.Sprintf(`"n":%d`, i))))
 	}
-	before := v.CacheStats().Tokens
+	before := v.Report().CacheStats().Tokens
 	for i := range 20 {
 		if _, err := v.Verify(largeToken(i, `"a":"`, "a", `"`)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if after := v.CacheStats().Tokens; after != before || before == 0 {
+	if after := v.Report().CacheStats().Tokens; after != before || before == 0 {
 		t.Errorf("%d of %d tokens are left", after, before)
 	}
 }

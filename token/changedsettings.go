@@ -22,7 +22,7 @@ import (
 )
 
 // HoldingsChecker is a Checker that knows under which issuer names it holds records. *cluster.Node and *follower.Node
-// implement it. With any other Checker, each alias costs a lookup, and [Verifier.NamingProblems] finds nothing.
+// implement it. With any other Checker, each alias costs a lookup, and [NameKeeper.NamingProblems] finds nothing.
 type HoldingsChecker interface {
 	Digester
 	Explainer
@@ -115,21 +115,21 @@ func (t *trusted) markers(issuer string) (all []marker) {
 }
 
 // isDue reports whether m, a marker of t, would expire before a new revocation does.
-func (v *Verifier) isDue(t *trusted, m marker) bool {
+func (nk NameKeeper) isDue(t *trusted, m marker) bool {
 	held := t.holdings.Explain(rescind.Token{Issuer: m.Issuer, ID: m.ID})[0]
-	return !held.Held || held.Record.ExpiresAt < rescind.MillisOf(v.config.Now().Add(v.clusterLifetime()))
+	return !held.Held || held.Record.ExpiresAt < rescind.MillisOf(nk.v.config.Now().Add(nk.v.clusterLifetime()))
 }
 
 // markersFor returns the markers to store before r, a resolved revocation of t.
-func (v *Verifier) markersFor(t *trusted, r rescind.Revocation) (due []rescind.Revocation) {
+func (nk NameKeeper) markersFor(t *trusted, r rescind.Revocation) (due []rescind.Revocation) {
 	if t.holdings == nil || r.Withdraw || r.Key.Validate() != nil {
 		return nil
 	}
 	for _, m := range t.ownMarkers {
 		// Most applications have only one entry, with allow-no-iss. No other entry can take its tokens, so that marker
 		// is not urgent. WatchNames stores it, and logouts do not.
-		canWait := m.setting.name == allowNoIss && len(v.trust.Load().issuers) == 1
-		if !canWait && m.setting.affects(t, 1<<r.Scope) && v.isDue(t, m) {
+		canWait := m.setting.name == allowNoIss && len(nk.v.trust.Load().issuers) == 1
+		if !canWait && m.setting.affects(t, 1<<r.Scope) && nk.isDue(t, m) {
 			due = append(due, rescind.Revocation{Key: m.Key})
 		}
 	}
@@ -170,13 +170,13 @@ type NamingProblem struct {
 
 // NamingProblems compares the stored revocations with the issuers' settings. A Verifier without issuers accepts no
 // token, and has no such problems. NamingProblems is meant for diagnosis, and is safe for concurrent use.
-func (v *Verifier) NamingProblems() (found []NamingProblem) {
-	trust := v.trust.Load()
-	node := v.node.Holdings
-	if node == nil || len(trust.issuers) == 0 || !v.hasPassedNames() {
+func (nk NameKeeper) NamingProblems() (found []NamingProblem) {
+	trust := nk.v.trust.Load()
+	node := nk.v.node.Holdings
+	if node == nil || len(trust.issuers) == 0 || !nk.hasPassedNames() {
 		return nil
 	}
-	if v.node.Following != nil && !v.node.KnowsTime() {
+	if nk.v.node.Following != nil && !nk.v.node.KnowsTime() {
 		return nil // A loading follower holds its parent's markers before it has inherited that parent's settings.
 	}
 	unclaimed := maps.Clone(node.Holdings())
@@ -191,7 +191,7 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 			claim(issuer.forced)
 			for _, s := range namingSettings {
 				stored := claim(names.Beside(issuer.name, s.name))
-				if v.hadOtherValue(trust, t, issuer.name, s, stored) {
+				if nk.hadOtherValue(trust, t, issuer.name, s, stored) {
 					found = append(found, changedSetting(t.Issuer, s))
 				}
 			}
@@ -203,7 +203,7 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 	for _, issuer := range recordfmt.InternalIssuers() {
 		claim(issuer)
 	}
-	harmless := v.harmlessNames()
+	harmless := nk.harmlessNames()
 	for _, issuer := range slices.Concat([]string{recordfmt.GuardIssuer}, harmless) {
 		if claim(issuer).Records > 0 && !slices.Contains(harmless, issuer) {
 			found = append(found, lostIssuer(issuer))
@@ -222,8 +222,8 @@ func (v *Verifier) NamingProblems() (found []NamingProblem) {
 }
 
 // harmlessNames returns the issuer names under which the application's other programs store copies of their records.
-func (v *Verifier) harmlessNames() []string {
-	if recorded := v.Recorded(); recorded.Harmless != nil {
+func (nk NameKeeper) harmlessNames() []string {
+	if recorded := nk.v.Recorded(); recorded.Harmless != nil {
 		return recorded.Harmless()
 	}
 	return nil
@@ -231,7 +231,7 @@ func (v *Verifier) harmlessNames() []string {
 
 // hadOtherValue reports whether revocations under issuer, a name of t, depend on a value of s that t lacks. markers are
 // those of s under that name.
-func (v *Verifier) hadOtherValue(
+func (nk NameKeeper) hadOtherValue(
 	trust *trust, t *trusted, issuer string, s namingSetting, markers rescind.Holding,
 ) bool {
 	if s.scope == anyScope && len(trust.issuers) == 1 {
@@ -295,42 +295,42 @@ const watchNamesEvery = time.Minute
 // WatchNames logs each of the NamingProblems when it appears, until ctx ends. At a member, it also stores the records
 // by which a later process notices a change of the settings. Logouts that pass through Complete store such records too,
 // but those records can expire before a suspension does. Packages httpapi and guard call WatchNames.
-func (v *Verifier) WatchNames(ctx context.Context) {
+func (nk NameKeeper) WatchNames(ctx context.Context) {
 	var logged []NamingProblem
 	// The node may not be ready at first, so the first looks come sooner.
 	for wait := time.Second; ; wait = min(2*wait, watchNamesEvery) {
-		problems := v.NamingProblems()
+		problems := nk.NamingProblems()
 		for _, p := range problems {
 			if !slices.Contains(logged, p) {
-				v.config.Logger.Warn("revoked tokens may be accepted", "cause", p.What, "advice", p.Do)
+				nk.v.config.Logger.Warn("revoked tokens may be accepted", "cause", p.What, "advice", p.Do)
 			}
 		}
 		if logged = problems; wait == watchNamesEvery {
-			v.renewMarkers(ctx, problems)
-			v.RenewLinks(ctx)
+			nk.renewMarkers(ctx, problems)
+			nk.RenewLinks(ctx)
 		}
-		if !v.awaitLinking(ctx, wait) {
+		if !nk.awaitLinking(ctx, wait) {
 			return
 		}
 	}
 }
 
 // renewMarkers stores the markers that the held revocations need. The next call repeats what has failed.
-func (v *Verifier) renewMarkers(ctx context.Context, problems []NamingProblem) {
-	node := v.node.Revoker
+func (nk NameKeeper) renewMarkers(ctx context.Context, problems []NamingProblem) {
+	node := nk.v.node.Revoker
 	// A follower that may not write would keep the markers as pending revocations.
-	if node == nil || v.node.Following != nil {
+	if node == nil || nk.v.node.Following != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchNamesEvery)
 	defer cancel()
-	for _, t := range v.trust.Load().issuers {
+	for _, t := range nk.v.trust.Load().issuers {
 		for _, m := range t.ownMarkers {
-			if isReported(problems, t, m.setting) || !m.setting.affects(t, t.heldScopes()) || !v.isDue(t, m) {
+			if isReported(problems, t, m.setting) || !m.setting.affects(t, t.heldScopes()) || !nk.isDue(t, m) {
 				continue
 			}
 			if _, err := node.Revoke(ctx, rescind.Revocation{Key: m.Key}, rescind.AckLocal); err != nil {
-				v.config.Logger.Debug("could not store the marker of a setting", "iss", t.Issuer, "error", err)
+				nk.v.config.Logger.Debug("could not store the marker of a setting", "iss", t.Issuer, "error", err)
 			}
 		}
 	}

@@ -30,7 +30,8 @@ func TestAllowIDTokens(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			raw := mintUser(`"jti":"` + name + `",` + c.claims)
 			byDefault.want(t, raw, ErrType)
-			if d := byDefault.Explain(raw).Diagnosis; d.Claim != c.mark || !strings.Contains(d.Advice, "allow-id-tokens") {
+			if d := byDefault.Report().Explain(raw).Diagnosis; d.Claim != c.mark ||
+				!strings.Contains(d.Advice, "allow-id-tokens") {
 				t.Errorf("the refusal does not name %s and the setting: %+v", c.mark, d)
 			}
 			allowing.revoke(t, allowing.want(t, raw, nil).This())
@@ -39,7 +40,7 @@ func TestAllowIDTokens(t *testing.T) {
 	}
 
 	withoutIss := mint(`"exp":T+60,"events":["concert-12"]`)
-	if d := newApp(t, noIss).Explain(withoutIss).Diagnosis; !strings.Contains(d.Advice, "allow-id-tokens") {
+	if d := newApp(t, noIss).Report().Explain(withoutIss).Diagnosis; !strings.Contains(d.Advice, "allow-id-tokens") {
 		t.Errorf("without iss: %+v", d)
 	}
 	forAPI := newApp(t, func(i *TrustedIssuer) { i.AllowIDTokens, i.Audience = true, []string{"api"} })
@@ -59,7 +60,7 @@ func TestAllowIDTokensAdmitsNoOtherKind(t *testing.T) {
 		for _, harmless := range []string{`"nonce":"n"`, `"at_hash":"h"`, `"token_use":"id"`} {
 			for _, claims := range []string{mark + "," + harmless, harmless + "," + mark} {
 				allowing.want(t, mintUser(claims), ErrType)
-				if d := byDefault.Explain(mintUser(claims)).Diagnosis; strings.Contains(d.Advice, "allow-id-tokens") {
+				if d := byDefault.Report().Explain(mintUser(claims)).Diagnosis; strings.Contains(d.Advice, "allow-id-tokens") {
 					t.Errorf("%s: the refusal names a setting that does not help: %+v", claims, d)
 				}
 			}
@@ -110,7 +111,7 @@ func TestRefuseClaims(t *testing.T) {
 			wantError(t, err, ErrType)
 			_, err = a.VerifyToEndSubject(raw)
 			wantError(t, err, ErrType)
-			if d := a.Explain(raw).Diagnosis; d.Claim != entry || d.Found == "missing" ||
+			if d := a.Report().Explain(raw).Diagnosis; d.Claim != entry || d.Found == "missing" ||
 				!strings.Contains(d.Advice, "refuse-claims") {
 				t.Errorf("%s: %+v", claims, d)
 			}
@@ -175,7 +176,8 @@ func TestClaimsInAnotherLetterCase(t *testing.T) {
 		`"Sid":"7","sid":"s"`: "sid", `"sid":"s","Sid":"7"`: "Sid", `"Azp":"a","Sid":"7","SID":"7"`: "SID",
 	} {
 		a.want(t, mintUser(claims), ErrClaims)
-		if d := a.Explain(mintUser(claims)).Diagnosis; d.Claim != second || !strings.Contains(d.Found, "second spelling") {
+		if d := a.Report().Explain(mintUser(claims)).Diagnosis; d.Claim != second ||
+			!strings.Contains(d.Found, "second spelling") {
 			t.Errorf("%s: %+v", claims, d)
 		}
 	}

@@ -78,7 +78,7 @@ type TrustedIssuer struct {
 	// IssuerAliases are further values of iss that count as Issuer. An alias that ends in /* covers every URL below
 	// it, for libraries that put the URL of the request into iss. That form is refused with a remote key set, which a
 	// provider's tenants may share. No alias may overlap with another issuer. Logout tokens and security events need
-	// an iss that is Issuer or equals an alias. See also Verifier.Resolve.
+	// an iss that is Issuer or equals an alias. See also Planner.Resolve.
 	IssuerAliases []string `json:"issuer-aliases" yaml:"issuer-aliases"`
 
 	// Audience lists the accepted audiences: the aud claim must contain at least one of them. If it is empty, a token
@@ -99,7 +99,7 @@ type TrustedIssuer struct {
 	// fetches the set in the background every 10 minutes. It also fetches it, at most every 10 s, when a token has
 	// an unknown kid or a signature that does not match, because some issuers reuse a kid for a new key.
 	//
-	// Keys that are weak, malformed or meant for other purposes are skipped; see [Verifier.KeySources]. A set that
+	// Keys that are weak, malformed or meant for other purposes are skipped; see [Reporter.KeySources]. A set that
 	// contains a private or symmetric key is rejected entirely. While fetching fails, the last valid set stays in
 	// use.
 	JWKSURL string `json:"jwks-url" yaml:"jwks-url"`

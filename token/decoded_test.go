@@ -79,8 +79,8 @@ func checkOwnClaims[C any](t *testing.T, wantKept bool, change func(C)) {
 	if other := must(ClaimsAs[embeddedRoles](must(v.Verify(raw)))); other.Roles[0] != "a" {
 		t.Errorf("after %T, another type gets %v", want, other)
 	}
-	if v.cache.Get().drop(raw); v.CacheStats().Bytes != 0 {
-		t.Errorf("%T: the empty cache counts %d bytes", want, v.CacheStats().Bytes)
+	if v.cache.Get().drop(raw); v.Report().CacheStats().Bytes != 0 {
+		t.Errorf("%T: the empty cache counts %d bytes", want, v.Report().CacheStats().Bytes)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestDecodedClaimsStayWithinCacheBytes(t *testing.T) {
 		raw := largeToken(i, `"a":[`, fmt.Sprintf(`{"b":"%060d"},`, i), `0]`)
 		must(ClaimsAs[jwt.MapClaims](must(v.Verify(raw))))
 	}
-	if used, st := heapBytes()-before, v.CacheStats(); used > bound || st.Bytes > bound {
+	if used, st := heapBytes()-before, v.Report().CacheStats(); used > bound || st.Bytes > bound {
 		t.Errorf("%d tokens take %d bytes, and count as %d", st.Tokens, used, st.Bytes)
 	}
 }

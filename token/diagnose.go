@@ -39,12 +39,12 @@ var claimOfCheck = map[string]string{
 }
 
 // diagnose describes why raw was refused. findings are its look-ups in the revocation list.
-func (v *Verifier) diagnose(raw string, refusal *Error, findings []Finding) Diagnosis {
-	t := v.readRefused(raw)
+func (rep Reporter) diagnose(raw string, refusal *Error, findings []Finding) Diagnosis {
+	t := rep.readRefused(raw)
 	d := Diagnosis{Claim: cmp.Or(refusal.Claim, claimOfCheck[refusal.Check]), Advice: refusal.Advice}
 	switch {
 	case refusal.Check == "size":
-		d.Found, d.Advice = fmt.Sprint(len(raw), " bytes"), fmt.Sprint("at most ", v.config.MaxTokenBytes, " bytes")
+		d.Found, d.Advice = fmt.Sprint(len(raw), " bytes"), fmt.Sprint("at most ", rep.v.config.MaxTokenBytes, " bytes")
 	case refusal.Check == "form":
 		d.Found = fmt.Sprintf("%d bytes with %d dots", len(raw), strings.Count(raw, "."))
 		d.Advice = "a token is three parts in unpadded base64url, joined by dots, without quotes or white space; " +
@@ -55,10 +55,10 @@ func (v *Verifier) diagnose(raw string, refusal *Error, findings []Finding) Diag
 			d.Advice = "decryption-keys-file must hold the key that the issuer encrypts with, with this alg and enc"
 		}
 	case refusal.Check == "header" && d.Claim == "":
-		d.Claim, d.Found = strict.Diagnose(t.header, v.config.MaxDepth, headerNames)
+		d.Claim, d.Found = strict.Diagnose(t.header, rep.v.config.MaxDepth, headerNames)
 		d.Advice = wantObject + ", and the standard names in lower case"
 	case refusal.Check == "claims" && d.Claim == "":
-		d.Claim, d.Found = strict.DiagnoseClaims(t.payload, v.config.MaxDepth, names.Claims)
+		d.Claim, d.Found = strict.DiagnoseClaims(t.payload, rep.v.config.MaxDepth, names.Claims)
 		d.Advice = wantObject + ", and each standard name in one spelling"
 	case errors.Is(refusal, ErrPredated):
 		d.Claim = "iat"
@@ -74,27 +74,27 @@ func (v *Verifier) diagnose(raw string, refusal *Error, findings []Finding) Diag
 		}
 	default:
 		d.Found = t.quote(d.Claim, refusal)
-		d.Advice = strings.Trim(v.expected(t, refusal)+"; "+d.Advice, "; ")
+		d.Advice = strings.Trim(rep.expected(t, refusal)+"; "+d.Advice, "; ")
 	}
 	return d
 }
 
 const wantObject = "it must be one JSON object in UTF-8 that has each name once"
 
-func (v *Verifier) readRefused(raw string) (t refusedToken) {
-	trust := v.trust.Load()
-	if v.looksEncrypted(trust, raw) {
-		d, _ := v.decrypt(trust, raw)
+func (rep Reporter) readRefused(raw string) (t refusedToken) {
+	trust := rep.v.trust.Load()
+	if rep.v.looksEncrypted(trust, raw) {
+		d, _ := rep.v.decrypt(trust, raw)
 		raw, t.encryption = d.plaintext, d.header
-		if c, unsigned := d.unsigned(v.config.MaxDepth); unsigned {
+		if c, unsigned := d.unsigned(rep.v.config.MaxDepth); unsigned {
 			t.header, t.payload = c.header, c.payload
-			t.claims, t.issuer, _ = d.unsignedClaims(trust, c.payload, v.config.MaxDepth)
+			t.claims, t.issuer, _ = d.unsignedClaims(trust, c.payload, rep.v.config.MaxDepth)
 			return t
 		}
 	}
-	if c, err := splitCompact(raw, v.config.MaxTokenBytes); err == nil {
+	if c, err := splitCompact(raw, rep.v.config.MaxTokenBytes); err == nil {
 		t.header, t.payload = c.header, c.payload
-		t.claims, _ = parseClaims(c.payload, v.config.MaxDepth)
+		t.claims, _ = parseClaims(c.payload, rep.v.config.MaxDepth)
 		t.issuer = trust.names.find(t.claims.iss)
 	}
 	return t
@@ -129,12 +129,12 @@ func (t refusedToken) quote(claim string, refusal *Error) string {
 }
 
 // expected returns what the verifier's settings ask for in the check that refused the token, or "".
-func (v *Verifier) expected(t refusedToken, refusal *Error) string {
+func (rep Reporter) expected(t refusedToken, refusal *Error) string {
 	switch check := refusal.Check; {
 	case check == "time":
-		return v.expectedTime(t, refusal)
+		return rep.expectedTime(t, refusal)
 	case check == "issuer":
-		return "the trusted issuers are " + quoteAll(slices.Sorted(maps.Keys(v.trust.Load().issuers)))
+		return "the trusted issuers are " + quoteAll(slices.Sorted(maps.Keys(rep.v.trust.Load().issuers)))
 	case t.issuer == nil:
 		return ""
 	case check == "algorithm":
@@ -158,16 +158,16 @@ func (v *Verifier) expected(t refusedToken, refusal *Error) string {
 	return ""
 }
 
-func (v *Verifier) expectedTime(t refusedToken, refusal *Error) string {
-	expected := "this node's clock says " + formatTime(rescind.MillisOf(v.config.Now()))
+func (rep Reporter) expectedTime(t refusedToken, refusal *Error) string {
+	expected := "this node's clock says " + formatTime(rescind.MillisOf(rep.v.config.Now()))
 	switch {
 	case refusal == errLongerThanAccessLifetime && t.issuer != nil:
 		return fmt.Sprintf("%s, and access-lifetime is %v", expected, t.issuer.AccessLifetime)
 	case errors.Is(refusal, ErrLifetime):
-		return fmt.Sprintf("%s, and the maximum lifetime is %v", expected, v.maxLifetime())
+		return fmt.Sprintf("%s, and the maximum lifetime is %v", expected, rep.v.maxLifetime())
 	case errors.Is(refusal, ErrExpired) && t.claims.exp == 0:
 		return fmt.Sprintf("%s, and a token without exp expires tokens.max-lifetime (%v) after it was issued",
-			expected, v.maxLifetime())
+			expected, rep.v.maxLifetime())
 	case errors.Is(refusal, ErrExpired):
 		return expected + ", and exp must be later; if the application refreshes expired tokens, set refresh-window " +
 			"and ask with require_type=refresh"

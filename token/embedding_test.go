@@ -48,7 +48,7 @@ func TestEachRequestIsObservedOnce(t *testing.T) {
 		t.Error(got)
 	}
 	for _, r := range traced {
-		if n := v.CheckStats().Results[r]; n != 1 {
+		if n := v.Report().CheckStats().Results[r]; n != 1 {
 			t.Errorf("%v is counted %d times", r, n)
 		}
 	}

@@ -93,7 +93,7 @@ func TestUnsignedJWE(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			raw := encryptClaims(plaintext, nil)
-			x := newVerifier(t, nil, nil, withKeys(dirKey())).Explain(raw)
+			x := newVerifier(t, nil, nil, withKeys(dirKey())).Report().Explain(raw)
 			if !strings.Contains(x.Diagnosis.Advice, "set allow-unsigned-jwe") {
 				t.Errorf("without the setting: %+v", x.Diagnosis)
 			}

@@ -78,7 +78,7 @@ func TestUnsignedClaimsUnderASharedKey(t *testing.T) {
 		if got := a.want(t, raw, refusal); refusal == nil && got.Token.Issuer != issuer {
 			t.Errorf("the token is filed under %s; want %s", got.Token.Issuer, issuer)
 		}
-		if d := a.Explain(raw).Diagnosis; refusal != nil && !strings.Contains(d.Advice, "set allow-") {
+		if d := a.Report().Explain(raw).Diagnosis; refusal != nil && !strings.Contains(d.Advice, "set allow-") {
 			t.Errorf("the refusal names no setting: %+v", d)
 		}
 	}

@@ -9,6 +9,13 @@ import (
 	"rescind"
 )
 
+// Reporter tells operators what a Verifier has seen, and why it judges a token as it does. It grants nothing and stores
+// no revocation. It is safe for concurrent use.
+type Reporter struct{ v *Verifier }
+
+// Report returns the reporter of v.
+func (v *Verifier) Report() Reporter { return Reporter{v: v} }
+
 // Explainer is a Checker that can explain its verdicts. *cluster.Node implements it.
 type Explainer interface {
 	// Explain returns the result of looking up each claim of a verified token.
@@ -158,47 +165,47 @@ var steps = []Step{
 
 // Explain verifies raw as Verify does, and reports each step. It is meant for diagnosis rather than for the request
 // path: it allocates, and may wait for writers of the revocation set.
-func (v *Verifier) Explain(raw string) Explanation { return v.explain(raw, verifyOptions{}) }
+func (rep Reporter) Explain(raw string) Explanation { return rep.explain(raw, verifyOptions{}) }
 
-// Explain is [Verifier.Explain] for a refresh route.
+// Explain is [Reporter.Explain] for a refresh route.
 func (r RefreshVerifier) Explain(raw string) Explanation {
-	e := r.verifier.explain(raw, refreshOptions)
+	e := r.verifier.Report().explain(raw, refreshOptions)
 	e.Steps[slices.IndexFunc(e.Steps, func(s Step) bool { return s.Check == "type" })].Asks = "Is it a refresh token?"
 	return e
 }
 
-func (v *Verifier) explain(raw string, options verifyOptions) Explanation {
+func (rep Reporter) explain(raw string, options verifyOptions) Explanation {
 	var e Explanation
 	options.held = true
-	_, e.Err = v.verify(raw, options)
-	verified, err := v.verify(raw, Inspection{
+	_, e.Err = rep.v.verify(raw, options)
+	verified, err := rep.v.verify(raw, Inspection{
 		AllowExpired: true, WithoutExp: rescind.MaxLifetimeLimit, Types: otherTypes, AnyAudience: true,
 	}.options())
 	if err == nil {
-		e.Verified, e.Findings = verified, v.findings(verified)
+		e.Verified, e.Findings = verified, rep.findings(verified)
 	}
 	if e.Err == nil && slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Covers }) {
-		_, e.Err = v.verify(raw, options) // it was revoked in between
+		_, e.Err = rep.v.verify(raw, options) // it was revoked in between
 	}
-	e.Steps = v.stepsOf(raw, e.Err)
+	e.Steps = rep.stepsOf(raw, e.Err)
 	if refusal, ok := errors.AsType[*Error](e.Err); ok {
-		e.Diagnosis = v.diagnose(raw, refusal, e.Findings)
+		e.Diagnosis = rep.diagnose(raw, refusal, e.Findings)
 	}
 	return e
 }
 
-func (v *Verifier) findings(t *Verified) []Finding {
-	found := v.lookUps(t)
+func (rep Reporter) findings(t *Verified) []Finding {
+	found := rep.v.lookUps(t)
 	// A backdated token looks about usualBackdating old when it is new, so a younger token cannot be backdated.
 	ifBackdated := t.Token.IssuedAt.Add(usualBackdating)
 	mayBeBackdated := t.issuer.IssuedAtOffset == 0 && t.issuer.Keys == nil &&
-		ifBackdated <= v.latestIssue(rescind.MillisOf(t.at), verifyOptions{})
+		ifBackdated <= rep.v.latestIssue(rescind.MillisOf(t.at), verifyOptions{})
 	for i := range found {
 		f := &found[i]
 		f.SameSecond = f.Covers && t.Token.IssuedAt%1000 == 0 && f.Record.IssuedBefore/1000 == t.Token.IssuedAt/1000
 		f.undated = f.Covers && t.Token.IssuedAt == 0
 		f.backdated = f.Covers && mayBeBackdated && f.Record.IssuedBefore <= ifBackdated.Add(time.Second)
-		f.SuspendedUntil = f.suspendedUntil(&v.node)
+		f.SuspendedUntil = f.suspendedUntil(&rep.v.node)
 		f.Covers = f.Covers || !f.SuspendedUntil.IsZero() // also if the token is dated after the suspension's end
 	}
 	return found
@@ -281,7 +288,7 @@ func keyOf(t rescind.Token, f rescind.Finding) rescind.Key {
 }
 
 // stepsOf marks the steps of a token for which Verify returned err.
-func (v *Verifier) stepsOf(raw string, err error) []Step {
+func (rep Reporter) stepsOf(raw string, err error) []Step {
 	failed := ""
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		failed = refusal.Check
@@ -289,7 +296,7 @@ func (v *Verifier) stepsOf(raw string, err error) []Step {
 	outcome := Passed
 	var out []Step
 	for _, s := range steps {
-		if s.Check == "encryption" && !v.looksEncrypted(v.trust.Load(), raw) {
+		if s.Check == "encryption" && !rep.v.looksEncrypted(rep.v.trust.Load(), raw) {
 			continue
 		}
 		if s.Outcome = outcome; s.Check == failed {

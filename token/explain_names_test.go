@@ -16,7 +16,7 @@ import (
 func (s service) wantFindings(t *testing.T, raw string, want ...string) {
 	t.Helper()
 	var got []string
-	for _, f := range s.Explain(raw).Findings {
+	for _, f := range s.Report().Explain(raw).Findings {
 		got = append(got, f.Name+"="+f.Value)
 	}
 	if !slices.Equal(got, want) {

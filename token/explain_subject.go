@@ -29,29 +29,29 @@ const earliestCutoff = rescind.Millis(time.Second / time.Millisecond)
 
 // ExplainSubject looks a user up under each name by which checks would. The error matches ErrNotReady or ErrStale if
 // a check could not decide either. Like Explain, it is meant for diagnosis.
-func (v *Verifier) ExplainSubject(issuer, subject string) (SubjectStatus, error) {
+func (rep Reporter) ExplainSubject(issuer, subject string) (SubjectStatus, error) {
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}
 	if err := key.Validate(); err != nil {
 		return SubjectStatus{}, err
 	}
-	explainer := v.node.Explainer
+	explainer := rep.v.node.Explainer
 	if explainer == nil {
 		return SubjectStatus{}, errors.New("token: the Checker is not an Explainer")
 	}
-	keys := v.Names(key)
-	if t := v.trust.Load().names.find(issuer); t != nil && t.withoutPrefix(subject) != subject {
+	keys := rep.v.Planner().Names(key)
+	if t := rep.v.trust.Load().names.find(issuer); t != nil && t.withoutPrefix(subject) != subject {
 		key.ID = t.withoutPrefix(subject)
-		keys = append(keys, v.Names(key)...)
+		keys = append(keys, rep.v.Planner().Names(key)...)
 	}
 	// The verdict comes first, so that the records below are read from a list that has been loaded.
-	now := rescind.MillisOf(v.config.Now())
-	verdict := v.config.Checker.Check(rescind.Token{IssuedAt: now, ExpiresAt: now})
+	now := rescind.MillisOf(rep.v.config.Now())
+	verdict := rep.v.config.Checker.Check(rescind.Token{IssuedAt: now, ExpiresAt: now})
 	if verdict == rescind.Unknown || verdict == rescind.Stale {
 		return SubjectStatus{}, VerdictError(verdict)
 	}
 	s := SubjectStatus{Issuer: keys[0].Issuer, Subject: subject}
 	for _, key := range keys {
-		until, suspended := v.node.SuspendedUntil(key.Issuer, key.ID)
+		until, suspended := rep.v.node.SuspendedUntil(key.Issuer, key.ID)
 		if until.After(s.SuspendedUntil) {
 			s.SuspendedUntil = until
 		}

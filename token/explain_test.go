@@ -54,7 +54,7 @@ func TestExplainNamesTheStep(t *testing.T) {
 			n := newNode(atEpoch)
 			n.Override = c.verdict
 			v := newVerifier(t, n, nil, listIssuer(nil), withKeys)
-			e := v.Explain(c.raw)
+			e := v.Report().Explain(c.raw)
 			if _, err := v.Verify(c.raw); fmt.Sprint(err) != fmt.Sprint(e.Err) {
 				t.Errorf("it explains %v; Verify says %v", e.Err, err)
 			}
@@ -84,7 +84,7 @@ func TestExplainFindsTheEntry(t *testing.T) {
 	c.PublishedLists = []string{listAt}
 	v := newVerifier(t, n, nil, c)
 	n.MustRevoke(t, rescind.Revocation{Key: StatusReference{listAt, 1}.Key()})
-	e := v.Explain(signHS(hsHeader, payload(`"status":{"status_list":{"idx":1,"uri":"`+listAt+`"}}`)))
+	e := v.Report().Explain(signHS(hsHeader, payload(`"status":{"status_list":{"idx":1,"uri":"`+listAt+`"}}`)))
 	if !errors.Is(e.Err, ErrRevoked) ||
 		!slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Name == StatusEntry && f.Covers }) {
 		t.Errorf("%v, %+v", e.Err, e.Findings)
@@ -103,7 +103,7 @@ func TestExplainFindsEachScope(t *testing.T) {
 		n := newNode(atEpoch)
 		v := newVerifier(t, n, nil, hsIssuer())
 		n.MustRevoke(t, rescind.Revocation{Key: rescind.Key{Scope: c.scope, Issuer: testIssuer, ID: c.id}})
-		e := v.Explain(raw)
+		e := v.Report().Explain(raw)
 		if !errors.Is(e.Err, ErrRevoked) {
 			t.Errorf("%v: %v", c.scope, e.Err)
 		}
@@ -122,7 +122,7 @@ func TestExplainFindsEachScope(t *testing.T) {
 // looked up too.
 func TestExplainKeepsOurOwnNames(t *testing.T) {
 	v := newVerifier(t, nil, nil, hsIssuer())
-	e := v.Explain(signHS(hsHeader, payload(`"client_id":"app","`+names.ClientSession+`":true`)))
+	e := v.Report().Explain(signHS(hsHeader, payload(`"client_id":"app","`+names.ClientSession+`":true`)))
 	if e.Err != nil || len(e.Findings) != 7 {
 		t.Fatalf("%v, %d findings", e.Err, len(e.Findings))
 	}
@@ -145,7 +145,7 @@ func TestExplainTellsHowAnEncryptedTokenFailed(t *testing.T) {
 		encrypt(t, inner, "dir", "A128GCM", []byte("0123456789abcdef"), nil):     Failed,
 		encryptDir(t, inner, map[string]any{"iss": "https://elsewhere.example"}): Failed,
 	} {
-		e := v.Explain(raw)
+		e := v.Report().Explain(raw)
 		i := slices.IndexFunc(e.Steps, func(s Step) bool { return s.Check == "encryption" })
 		if i < 0 || e.Steps[i].Outcome != want || (want == Passed) != (e.Err == nil) {
 			t.Errorf("want %s, got %v and %+v", want, e.Err, e.Steps)
@@ -170,7 +170,7 @@ func TestExplainTellsOfWholeSeconds(t *testing.T) {
 			},
 		)
 		at := float64(epoch.Unix()) + c.iat
-		e := v.Explain(signHS(hsHeader, fmt.Sprintf(`{"iss":%q,"aud":%q,"sub":"alice","iat":%.2f,"exp":%d}`,
+		e := v.Report().Explain(signHS(hsHeader, fmt.Sprintf(`{"iss":%q,"aud":%q,"sub":"alice","iat":%.2f,"exp":%d}`,
 			testIssuer, testAudience, at, epoch.Add(time.Hour).Unix())))
 		i := slices.IndexFunc(e.Findings, func(f Finding) bool { return f.Covers })
 		if i < 0 || strings.Contains(e.Findings[i].Why(), "same second") != c.same {
@@ -182,7 +182,7 @@ func TestExplainTellsOfWholeSeconds(t *testing.T) {
 func TestExplainAnOldTokenWithoutExp(t *testing.T) {
 	a := newApp(t, func(i *TrustedIssuer) { i.AllowNoExp = true })
 	a.now = epoch.Add(2 * DefaultMaxLifetime)
-	e := a.Explain(mint(`"iss":"ISS","iat":T+0`))
+	e := a.Report().Explain(mint(`"iss":"ISS","iat":T+0`))
 	if !strings.Contains(e.Diagnosis.Advice, "tokens.max-lifetime") {
 		t.Errorf("%v, %+v", e.Err, e.Diagnosis)
 	}

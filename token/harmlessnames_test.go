@@ -30,7 +30,7 @@ func TestCopiesUnderAHarmlessNameAreNoProblem(t *testing.T) {
 
 			s := startService(t, node, token.TrustedIssuer{Issuer: "shop"})
 			s.Verifier.SetRecorded(token.Recorded{Harmless: func() []string { return c.harmless }})
-			if problems := s.NamingProblems(); len(problems) != c.problems {
+			if problems := s.NameKeeper().NamingProblems(); len(problems) != c.problems {
 				t.Errorf("%s: the problems are %v", name, problems)
 			}
 		})

@@ -266,14 +266,14 @@ func validateAlias(alias string, remoteKeys bool) error {
 // replaces an issuer alias with the issuer's name. It treats r.ExpiresAt as a token's exp, and extends it by the
 // issuer's RefreshWindow. The revocations that a Verified returns are already resolved. Resolve is safe for
 // concurrent use.
-func (v *Verifier) Resolve(r rescind.Revocation) rescind.Revocation {
-	r, t := v.resolveAlias(r)
+func (pl Planner) Resolve(r rescind.Revocation) rescind.Revocation {
+	r, t := pl.resolveAlias(r)
 	if t == nil || t.RefreshWindow == 0 || r.ExpiresAt.IsZero() {
 		return r
 	}
 
 	// No accepted token can be refreshed beyond the maximum lifetime, and no revocation can last longer.
-	limit := v.config.Now().Add(v.clusterLifetime())
+	limit := pl.v.config.Now().Add(pl.v.clusterLifetime())
 	if !r.ExpiresAt.Before(limit) {
 		return r
 	}
@@ -288,8 +288,8 @@ func (v *Verifier) Resolve(r rescind.Revocation) rescind.Revocation {
 // Names returns key under each issuer name by which checks look it up. The first has the name of the issuer's entry,
 // under which new revocations are stored. If the issuer is not trusted, the result is only key. Names is safe for
 // concurrent use.
-func (v *Verifier) Names(key rescind.Key) (all []rescind.Key) {
-	r, t := v.resolveAlias(rescind.Revocation{Key: key})
+func (pl Planner) Names(key rescind.Key) (all []rescind.Key) {
+	r, t := pl.resolveAlias(rescind.Revocation{Key: key})
 	if t == nil {
 		return []rescind.Key{key}
 	}
@@ -314,8 +314,8 @@ func (v *Verifier) Aliases(issuer string) []string {
 }
 
 // resolveAlias returns r under the name of its trusted issuer, and that issuer. If there is none, it returns r and nil.
-func (v *Verifier) resolveAlias(r rescind.Revocation) (rescind.Revocation, *trusted) {
-	t := v.trust.Load().names.find(r.Issuer)
+func (pl Planner) resolveAlias(r rescind.Revocation) (rescind.Revocation, *trusted) {
+	t := pl.v.trust.Load().names.find(r.Issuer)
 	if t == nil || r.Issuer == "" {
 		return r, nil
 	}

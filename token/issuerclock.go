@@ -65,10 +65,10 @@ func (c *IssuerClock) Ahead(now time.Time) time.Duration {
 //
 // The machines of other nodes may issue in the name of t, each by its own clock. That is so with AuthTime, and with
 // keys that do not come from a URL, because such an issuer is usually the application itself.
-func (v *Verifier) cutoff(t *trusted, now time.Time) time.Time {
+func (pl Planner) cutoff(t *trusted, now time.Time) time.Time {
 	ahead := t.Clock.Ahead(now)
 	if t.AuthTime || t.remote == nil {
-		ahead = max(ahead, v.node.ClocksAhead())
+		ahead = max(ahead, pl.v.node.ClocksAhead())
 	}
 	return now.Add(min(ahead, rescind.MaxClockSkew))
 }

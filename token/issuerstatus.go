@@ -44,32 +44,32 @@ type IssuerStatus struct {
 }
 
 // Issuers returns the status of each trusted issuer, sorted by name. It is safe for concurrent use.
-func (v *Verifier) Issuers() []IssuerStatus {
+func (rep Reporter) Issuers() []IssuerStatus {
 	var all []IssuerStatus
-	for _, t := range v.trust.Load().issuers {
-		all = append(all, v.statusOf(t))
+	for _, t := range rep.v.trust.Load().issuers {
+		all = append(all, rep.statusOf(t))
 	}
 	slices.SortFunc(all, func(a, b IssuerStatus) int { return cmp.Compare(a.Issuer, b.Issuer) })
 	return all
 }
 
 // Issuer returns the status of the trusted issuer with the given name or alias, or false if there is none.
-func (v *Verifier) Issuer(name string) (IssuerStatus, bool) {
-	t := v.trust.Load().names.exact[name]
+func (rep Reporter) Issuer(name string) (IssuerStatus, bool) {
+	t := rep.v.trust.Load().names.exact[name]
 	if t == nil {
 		return IssuerStatus{}, false
 	}
-	return v.statusOf(t), true
+	return rep.statusOf(t), true
 }
 
-func (v *Verifier) statusOf(t *trusted) IssuerStatus {
+func (rep Reporter) statusOf(t *trusted) IssuerStatus {
 	status := IssuerStatus{
 		Issuer: t.Issuer,
 		Seen:   t.seen.shown(rescind.ScopeIss), WithSession: t.seen.shown(rescind.ScopeSID),
 		WithSubject: t.seen.shown(rescind.ScopeSub), LacksUsers: t.seen.lacksUsers(),
-		EventsOnly: t.EventsOnly, Ahead: t.Clock.Ahead(v.config.Now()),
+		EventsOnly: t.EventsOnly, Ahead: t.Clock.Ahead(rep.v.config.Now()),
 		IssuedAtPrecision: t.IssuedAtPrecision,
-		Keys:              v.keySource(t),
+		Keys:              rep.keySource(t),
 	}
 	status.Undated = status.Seen && !t.seen.issuedAt.Load() || t.seen.undatedRefresh.Load()
 	switch {
@@ -83,13 +83,13 @@ func (v *Verifier) statusOf(t *trusted) IssuerStatus {
 
 // ClaimedIssuer returns the trusted issuer that raw's iss claim names, or "". It does not verify the token, so use
 // the result only in logs and metrics about rejected tokens.
-func (v *Verifier) ClaimedIssuer(raw string) string {
-	c, err := splitCompact(raw, v.config.MaxTokenBytes)
+func (rep Reporter) ClaimedIssuer(raw string) string {
+	c, err := splitCompact(raw, rep.v.config.MaxTokenBytes)
 	if err != nil {
 		return ""
 	}
-	cl, err := parseClaims(c.payload, v.config.MaxDepth)
-	if t := v.trust.Load().names.exact[cl.iss]; err == nil && t != nil {
+	cl, err := parseClaims(c.payload, rep.v.config.MaxDepth)
+	if t := rep.v.trust.Load().names.exact[cl.iss]; err == nil && t != nil {
 		return t.Issuer
 	}
 	return ""

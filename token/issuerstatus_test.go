@@ -11,7 +11,7 @@ import (
 func TestIssuersTellWhatTheirTokensName(t *testing.T) {
 	v := newVerifier(t, nil, nil, hsIssuer())
 	look := func() (s IssuerStatus) {
-		s, _ = v.Issuer(testIssuer)
+		s, _ = v.Report().Issuer(testIssuer)
 		return s
 	}
 	if s := look(); s.Seen || s.WithSession || s.WithSubject || s.Keys.Keys != 1 {
@@ -38,7 +38,7 @@ func TestIssuersTellWhatTheirTokensName(t *testing.T) {
 	if err := v.SetIssuers([]TrustedIssuer{issuer}); err != nil {
 		t.Fatal(err)
 	}
-	if s := look(); s.Seen || len(v.Issuers()) != 1 {
+	if s := look(); s.Seen || len(v.Report().Issuers()) != 1 {
 		t.Errorf("where the session is another claim: %+v", s)
 	}
 }
@@ -50,7 +50,7 @@ func TestClaimedIssuer(t *testing.T) {
 		good: testIssuer, good[:len(good)-4] + "AAAA": testIssuer, "x": "",
 		signHS(hsHeader, `{"iss":"https://stranger.example"}`): "", signHS(hsHeader, `{"iss":1}`): "",
 	} {
-		if got := v.ClaimedIssuer(raw); got != want {
+		if got := v.Report().ClaimedIssuer(raw); got != want {
 			t.Errorf("%.20s is said to be of %q; want %q", raw, got, want)
 		}
 	}
@@ -62,7 +62,7 @@ func TestSkippedKeysAreTold(t *testing.T) {
 		o := &origin{code: 200, body: jwksOf(jwk(&testECKey().PublicKey, "k", nil), jwk(&weak, "w", nil))}
 		v := remoteVerifier(t, o, &bytes.Buffer{})
 		synctest.Wait()
-		if s := v.KeySources()[0]; s.Keys != 1 || s.Skipped != 1 || s.Reason == "" {
+		if s := v.Report().KeySources()[0]; s.Keys != 1 || s.Skipped != 1 || s.Reason == "" {
 			t.Errorf("told as %+v", s)
 		}
 	})

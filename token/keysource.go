@@ -30,18 +30,18 @@ type KeySource struct {
 
 // KeySources describes each issuer whose keys are fetched from a URL, sorted by issuer. It is safe for concurrent
 // use.
-func (v *Verifier) KeySources() []KeySource {
+func (rep Reporter) KeySources() []KeySource {
 	var all []KeySource
-	for _, t := range v.trust.Load().issuers {
+	for _, t := range rep.v.trust.Load().issuers {
 		if t.remote != nil {
-			all = append(all, v.keySource(t))
+			all = append(all, rep.keySource(t))
 		}
 	}
 	slices.SortFunc(all, func(a, b KeySource) int { return cmp.Compare(a.Issuer, b.Issuer) })
 	return all
 }
 
-func (v *Verifier) keySource(t *trusted) KeySource {
+func (rep Reporter) keySource(t *trusted) KeySource {
 	s := KeySource{Issuer: t.Issuer}
 	set := t.keys()
 	if set != nil {
@@ -52,7 +52,7 @@ func (v *Verifier) keySource(t *trusted) KeySource {
 	}
 	s.URL, s.Failures = netpolicy.RedactURL(t.remote.URL()), t.remote.Failed()
 	if set != nil {
-		s.Age, s.Skipped = v.config.Now().Sub(t.remote.AsOf()), len(set.Skipped)
+		s.Age, s.Skipped = rep.v.config.Now().Sub(t.remote.AsOf()), len(set.Skipped)
 	}
 	if s.Skipped > 0 {
 		s.Reason = set.Skipped[0].Reason

@@ -22,8 +22,8 @@ import (
 const lastingStep = 30 * time.Second
 
 // dateOf returns the date of the lasting form of a link, or 0 if there is none.
-func (v *Verifier) dateOf(key rescind.Key) rescind.Millis {
-	for _, f := range v.node.Holdings.Explain(rescind.Token{Issuer: key.Issuer, Subject: key.ID}) {
+func (nk NameKeeper) dateOf(key rescind.Key) rescind.Millis {
+	for _, f := range nk.v.node.Holdings.Explain(rescind.Token{Issuer: key.Issuer, Subject: key.ID}) {
 		if f.Scope == rescind.ScopeSub && f.Held {
 			return f.Record.IssuedBefore
 		}
@@ -32,28 +32,28 @@ func (v *Verifier) dateOf(key rescind.Key) rescind.Millis {
 }
 
 // latestDate returns the date of the latest lasting link between the bits and one of the handles.
-func (v *Verifier) latestDate(handles []string, bits uint32) (latest rescind.Millis) {
+func (nk NameKeeper) latestDate(handles []string, bits uint32) (latest rescind.Millis) {
 	for _, handle := range handles {
-		latest = max(latest, v.dateOf(link(handle, bits)))
+		latest = max(latest, nk.dateOf(link(handle, bits)))
 	}
 	return latest
 }
 
 // isOld reports whether a lasting link is missing, or due for renewal.
-func (v *Verifier) isOld(key rescind.Key) bool {
-	return v.dateOf(key) < rescind.MillisOf(v.config.Now().Add(-v.clusterLifetime()/2))
+func (nk NameKeeper) isOld(key rescind.Key) bool {
+	return nk.dateOf(key) < rescind.MillisOf(nk.v.config.Now().Add(-nk.v.clusterLifetime()/2))
 }
 
-func (v *Verifier) nextDate(key rescind.Key) rescind.Millis {
-	return max(v.dateOf(key), rescind.MillisOf(v.config.Now())).Add(lastingStep)
+func (nk NameKeeper) nextDate(key rescind.Key) rescind.Millis {
+	return max(nk.dateOf(key), rescind.MillisOf(nk.v.config.Now())).Add(lastingStep)
 }
 
-func (v *Verifier) storeLasting(ctx context.Context, key rescind.Key, date rescind.Millis) error {
-	if v.node.Suspender == nil {
+func (nk NameKeeper) storeLasting(ctx context.Context, key rescind.Key, date rescind.Millis) error {
+	if nk.v.node.Suspender == nil {
 		return errors.New("the node takes no suspensions")
 	}
 	s := rescind.Suspension{Issuer: key.Issuer, Subject: key.ID, Until: date.Time()}
-	_, err := v.node.Suspender.Suspend(rescind.AsAdministrator(ctx), s, rescind.AckLocal)
+	_, err := nk.v.node.Suspender.Suspend(rescind.AsAdministrator(ctx), s, rescind.AckLocal)
 	return err
 }
 
@@ -77,7 +77,7 @@ func (c *comparison) isTied(handles []string, bits uint32) bool {
 func (c *comparison) keptItsKey(handles []string, bits uint32) bool {
 	date := c.latestDate(handles, bits)
 	for orphan := range c.orphans {
-		if c.latestDate(handles, orphan) > date.Add(c.clusterLifetime()) {
+		if c.latestDate(handles, orphan) > date.Add(c.v.clusterLifetime()) {
 			return false
 		}
 	}
@@ -92,7 +92,7 @@ func (s namingSetting) links(bits uint32, value string) claimLinks {
 	return claimLinks{ofAny: link(s.name, bits), ofValue: link(s.name+"\x00"+value, bits)}
 }
 
-func (v *Verifier) isLatest(l claimLinks) bool { return v.dateOf(l.ofValue) >= v.dateOf(l.ofAny) }
+func (nk NameKeeper) isLatest(l claimLinks) bool { return nk.dateOf(l.ofValue) >= nk.dateOf(l.ofAny) }
 
 // hasLatestClaim reports whether t looks up the value of s that the list shows last, under one of its names.
 func (c *comparison) hasLatestClaim(t *trusted, issuer string, s namingSetting) bool {
@@ -104,12 +104,12 @@ func (c *comparison) hasLatestClaim(t *trusted, issuer string, s namingSetting) 
 	})
 }
 
-func (v *Verifier) storeClaim(ctx context.Context, l claimLinks) error {
-	date := v.nextDate(l.ofAny)
-	if err := v.storeLasting(ctx, l.ofValue, date.Add(lastingStep/2)); err != nil {
+func (nk NameKeeper) storeClaim(ctx context.Context, l claimLinks) error {
+	date := nk.nextDate(l.ofAny)
+	if err := nk.storeLasting(ctx, l.ofValue, date.Add(lastingStep/2)); err != nil {
 		return err
 	}
-	return v.storeLasting(ctx, l.ofAny, date)
+	return nk.storeLasting(ctx, l.ofAny, date)
 }
 
 // renewClaims stores the lasting links of the claims on which the bans under issuer, a name of t, depend.
@@ -126,7 +126,7 @@ func (c *comparison) renewClaims(ctx context.Context, t *trusted, issuer string)
 			continue
 		}
 		if err := c.storeClaim(ctx, l); err != nil {
-			c.config.Logger.Debug("could not store the link of a claim", "iss", t.Issuer, "error", err)
+			c.v.config.Logger.Debug("could not store the link of a claim", "iss", t.Issuer, "error", err)
 		}
 	}
 }

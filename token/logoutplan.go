@@ -15,6 +15,14 @@ import (
 	"rescind/internal/base/secret"
 )
 
+// Planner works out which records a logout or a revocation needs, under which names and with which cutoff. It stores
+// none of them. It is safe for concurrent use. An application needs only [Verifier.PlanLogout] and [Verifier.Complete],
+// which build on it.
+type Planner struct{ v *Verifier }
+
+// Planner returns the planner of v.
+func (v *Verifier) Planner() Planner { return Planner{v: v} }
+
 // OwnLogout is what the holder of tokens sends to log out.
 type OwnLogout struct {
 	secret.Redacted[OwnLogout]
@@ -152,12 +160,12 @@ func (p *logoutPlanner) addToken(raw string, everywhere bool) error {
 	if p.alreadyEnds(raw, everywhere) {
 		return nil
 	}
-	t, err := p.verifier.verifyToLogOut(raw, Inspection{})
+	t, err := p.verifier.Planner().verifyToLogOut(raw, Inspection{})
 	if lacksRow(err) {
 		return p.endWithoutRow(raw, err, everywhere)
 	}
 	if errors.Is(err, ErrType) || errors.Is(err, ErrAudience) {
-		other, otherErr := p.verifier.verifyToLogOut(raw, anyRefreshToken)
+		other, otherErr := p.verifier.Planner().verifyToLogOut(raw, anyRefreshToken)
 		if otherErr == nil && (other.Type == TypeRefresh || other.Type == typeIncomplete) {
 			p.holders = append(p.holders, other)
 			return p.endOnlySession(other, everywhere)
@@ -249,7 +257,7 @@ func (p *logoutPlanner) endSession(t *Verified) error {
 
 // endSubject adds the revocation of t's subject, as far as t may ask for it.
 func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
-	cutoff, fallsShort, err := p.verifier.cutoffFor(raw, t)
+	cutoff, fallsShort, err := p.verifier.Planner().cutoffFor(raw, t)
 	if errors.Is(err, ErrPredated) || errors.Is(err, ErrRevoked) {
 		return cmp.Or(p.endSession(t), err)
 	}
@@ -281,7 +289,7 @@ func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
 		p.EndsRefreshToken = true
 		return
 	}
-	t, err := p.verifier.verifyToLogOut(raw, anyRefreshToken)
+	t, err := p.verifier.Planner().verifyToLogOut(raw, anyRefreshToken)
 	if err == nil && len(p.holders) == 0 {
 		p.holders = append(p.holders, t)
 	}
@@ -311,7 +319,7 @@ func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
 // speaksForUser reports whether the refresh token t could ask for "log out everywhere" by itself, and for the same
 // subject as one of the request's other tokens.
 func (p *logoutPlanner) speaksForUser(raw string, t *Verified) bool {
-	_, err := p.verifier.verifyToLogOut(raw, Inspection{})
+	_, err := p.verifier.Planner().verifyToLogOut(raw, Inspection{})
 	return err == nil && slices.ContainsFunc(p.holders, func(h *Verified) bool {
 		return t.Token.Subject != "" && h.Token.Issuer == t.Token.Issuer && h.Token.Subject == t.Token.Subject
 	})

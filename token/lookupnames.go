@@ -271,8 +271,8 @@ const droppedPrefixClaim = "prv"
 
 // companions returns the revocations to store before r, a resolved revocation of t that has its cutoff. Unlike
 // Verified.Companions, they do not depend on a token.
-func (v *Verifier) companions(t *trusted, r rescind.Revocation) []rescind.Revocation {
-	before := append(v.linksFor(t, r), v.markersFor(t, r)...)
+func (pl Planner) companions(t *trusted, r rescind.Revocation) []rescind.Revocation {
+	before := append(pl.v.NameKeeper().linksFor(t, r), pl.v.NameKeeper().markersFor(t, r)...)
 	if r.Scope == rescind.ScopeJTI && !r.IssuedBefore.IsZero() && t.Keys == nil && r.Key.Validate() == nil &&
 		!strings.HasPrefix(r.ID, rescind.DerivedIDPrefix) {
 		before = append(before, datedCopy(r))

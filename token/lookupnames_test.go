@@ -63,7 +63,7 @@ func (s service) do(t *testing.T, req logout.Target) {
 func (s service) watchFor(t *testing.T, d time.Duration) {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
-	s.WatchNames(ctx)
+	s.NameKeeper().WatchNames(ctx)
 }
 
 func (s service) refusal(raw string) error {
@@ -254,7 +254,7 @@ func tryChange(t *testing.T, seed uint64) {
 			fail("the wrong tokens have ended", tok, err)
 		}
 	}
-	if problems := s.NamingProblems(); problems != nil {
+	if problems := s.NameKeeper().NamingProblems(); problems != nil {
 		fail("there is a problem without a change", c.actor, problems)
 	}
 
@@ -266,7 +266,7 @@ func tryChange(t *testing.T, seed uint64) {
 	} else if err := s.SetIssuers(withSecret(change.entries...)); err != nil {
 		t.Fatal(err)
 	}
-	problems := s.NamingProblems()
+	problems := s.NameKeeper().NamingProblems()
 	for _, p := range problems {
 		if !slices.Contains(change.settings, p.Setting) {
 			fail("a problem names a setting that has lost no value", c.actor, p)
@@ -278,7 +278,7 @@ func tryChange(t *testing.T, seed uint64) {
 			fail("a token is revived in silence", tok, nil)
 		case errors.Is(err, token.ErrRevoked) && !c.mayEnd(tok, entry.SubjectPrefixClaim != ""):
 			fail("another token has ended", tok, err)
-		case errors.Is(err, token.ErrRevoked) && !slices.ContainsFunc(s.Explain(tok.raw).Findings, covers):
+		case errors.Is(err, token.ErrRevoked) && !slices.ContainsFunc(s.Report().Explain(tok.raw).Findings, covers):
 			fail("the explanation lacks the revocation", tok, err)
 		}
 	}
@@ -437,8 +437,8 @@ func TestNoChangeOfDatesRevivesATokenInSilence(t *testing.T) {
 				}
 				s.do(t, logout.Target{Revocation: subjectOf("a", "ada")})
 				<-time.After(40 * time.Minute)
-				if err := s.refusal(raw); !errors.Is(err, token.ErrRevoked) || s.NamingProblems() != nil {
-					t.Fatalf("before the change: %v, %v", err, s.NamingProblems())
+				if err := s.refusal(raw); !errors.Is(err, token.ErrRevoked) || s.NameKeeper().NamingProblems() != nil {
+					t.Fatalf("before the change: %v, %v", err, s.NameKeeper().NamingProblems())
 				}
 				if restart {
 					s = startService(t, node, c.to)
@@ -446,7 +446,7 @@ func TestNoChangeOfDatesRevivesATokenInSilence(t *testing.T) {
 					t.Fatal(err)
 				}
 				reported := ""
-				for _, p := range s.NamingProblems() {
+				for _, p := range s.NameKeeper().NamingProblems() {
 					reported += p.Setting
 				}
 				if err := s.refusal(raw); reported != c.setting || (err == nil) != (c.setting != "") {
@@ -465,7 +465,7 @@ func TestNamingProblemsOverTime(t *testing.T) {
 		want := func(when string, s service, settings ...string) {
 			t.Helper()
 			var got []string
-			for _, p := range s.NamingProblems() {
+			for _, p := range s.NameKeeper().NamingProblems() {
 				got = append(got, p.Setting)
 			}
 			if !slices.Equal(got, settings) {

@@ -41,10 +41,10 @@ func laterHandle(cutoff rescind.Millis) string { return fmt.Sprint("later than "
 
 // keyHandles returns a handle for each key of t. A key set that is found by discovery has none, because its URL follows
 // from the issuer's name, and a start does not wait for its keys.
-func (v *Verifier) keyHandles(t *trusted) (handles []string) {
+func (nk NameKeeper) keyHandles(t *trusted) (handles []string) {
 	switch {
-	case v.naming.rules.KeyName != "":
-		return []string{v.naming.rules.KeyName}
+	case nk.v.naming.rules.KeyName != "":
+		return []string{nk.v.naming.rules.KeyName}
 	case t.remote != nil && !t.remote.Discovered():
 		return []string{names.Derived(t.remote.URL())}
 	case t.remote != nil, t.keys() == nil:
@@ -67,7 +67,7 @@ func (c *comparison) linkedHandles() map[string][]string {
 	byIssuer := map[string][]string{}
 	owners := map[string]int{}
 	for name, entry := range c.trust.issuers {
-		if !entry.EventsOnly && !c.naming.rules.RowsIdentify {
+		if !entry.EventsOnly && !c.v.naming.rules.RowsIdentify {
 			byIssuer[name] = c.keyHandles(entry)
 		}
 		for _, handle := range byIssuer[name] {
@@ -82,33 +82,33 @@ func (c *comparison) linkedHandles() map[string][]string {
 }
 
 // expiryOf returns when the record with key, whose scope is jti, expires. The result is 0 if it has expired.
-func (v *Verifier) expiryOf(key rescind.Key) rescind.Millis {
-	found := v.node.Holdings.Explain(rescind.Token{Issuer: key.Issuer, ID: key.ID})[0]
-	if !found.Held || found.Record.ExpiresAt < rescind.MillisOf(v.config.Now()) {
+func (nk NameKeeper) expiryOf(key rescind.Key) rescind.Millis {
+	found := nk.v.node.Holdings.Explain(rescind.Token{Issuer: key.Issuer, ID: key.ID})[0]
+	if !found.Held || found.Record.ExpiresAt < rescind.MillisOf(nk.v.config.Now()) {
 		return 0
 	}
 	return found.Record.ExpiresAt
 }
 
-func (v *Verifier) isLinked(handles []string, bits uint32) bool {
-	return slices.ContainsFunc(handles, func(handle string) bool { return v.expiryOf(link(handle, bits)) != 0 })
+func (nk NameKeeper) isLinked(handles []string, bits uint32) bool {
+	return slices.ContainsFunc(handles, func(handle string) bool { return nk.expiryOf(link(handle, bits)) != 0 })
 }
 
 // keepsLinks reports whether this node stores links. A node whose own settings are in doubt must not.
-func (v *Verifier) keepsLinks() bool {
-	return v.naming.isRequired.Load() && !v.naming.isPending.Load() && v.node.Following == nil
+func (nk NameKeeper) keepsLinks() bool {
+	return nk.v.naming.isRequired.Load() && !nk.v.naming.isPending.Load() && nk.v.node.Following == nil
 }
 
 // linksFor returns the link that must precede r, a revocation of t, if all tokens of t have been ended before. The
 // other links must not fail or slow a logout, so it asks WatchNames to store them.
-func (v *Verifier) linksFor(t *trusted, r rescind.Revocation) (missing []rescind.Revocation) {
-	if !v.keepsLinks() || r.Key.Validate() != nil || r.Scope == rescind.ScopeIss {
+func (nk NameKeeper) linksFor(t *trusted, r rescind.Revocation) (missing []rescind.Revocation) {
+	if !nk.keepsLinks() || r.Key.Validate() != nil || r.Scope == rescind.ScopeIss {
 		return nil
 	}
 
-	if _, isNoticed := v.naming.noticed.LoadOrStore(t.Issuer, true); !isNoticed {
+	if _, isNoticed := nk.v.naming.noticed.LoadOrStore(t.Issuer, true); !isNoticed {
 		select {
-		case v.naming.unlinked <- t.Issuer:
+		case nk.v.naming.unlinked <- t.Issuer:
 		default:
 		}
 	}
@@ -117,7 +117,7 @@ func (v *Verifier) linksFor(t *trusted, r rescind.Revocation) (missing []rescind
 		if f.Scope != rescind.ScopeIss || !f.Held {
 			continue
 		}
-		if key := link(laterHandle(f.Record.IssuedBefore), bitsOf(t.holdings, t.Issuer)); v.expiryOf(key) == 0 {
+		if key := link(laterHandle(f.Record.IssuedBefore), bitsOf(t.holdings, t.Issuer)); nk.expiryOf(key) == 0 {
 			missing = append(missing, rescind.Revocation{Key: key})
 		}
 	}
@@ -125,7 +125,7 @@ func (v *Verifier) linksFor(t *trusted, r rescind.Revocation) (missing []rescind
 }
 
 // awaitLinking waits for d, and meanwhile links the issuers that get records. It reports whether ctx is still alive.
-func (v *Verifier) awaitLinking(ctx context.Context, d time.Duration) bool {
+func (nk NameKeeper) awaitLinking(ctx context.Context, d time.Duration) bool {
 	elapsed := time.After(d)
 	for {
 		select {
@@ -133,18 +133,18 @@ func (v *Verifier) awaitLinking(ctx context.Context, d time.Duration) bool {
 			return false
 		case <-elapsed:
 			return true
-		case issuer := <-v.naming.unlinked:
-			v.linkFirst(ctx, issuer)
+		case issuer := <-nk.v.naming.unlinked:
+			nk.linkFirst(ctx, issuer)
 		}
 	}
 }
 
 // linkFirst stores the links of an issuer whose first record may still be on its way.
-func (v *Verifier) linkFirst(ctx context.Context, issuer string) {
+func (nk NameKeeper) linkFirst(ctx context.Context, issuer string) {
 	ctx, cancel := context.WithTimeout(ctx, settleWait)
 	defer cancel()
 
-	c := v.newComparison(v.trust.Load())
+	c := nk.newComparison(nk.v.trust.Load())
 	handles, bits := c.linkedHandles()[issuer], c.bits(issuer)
 	if t := c.trust.issuers[issuer]; t != nil && !c.isLinked(handles, bits) {
 		c.storeLinks(ctx, t, bits, handles)
@@ -153,16 +153,16 @@ func (v *Verifier) linkFirst(ctx context.Context, issuer string) {
 
 // RenewLinks stores the records by which a later start recognises a renamed issuer. WatchNames does so every minute,
 // and the owner of a member does so before it stops. The next call repeats what has failed.
-func (v *Verifier) RenewLinks(ctx context.Context) {
-	if !v.keepsLinks() {
+func (nk NameKeeper) RenewLinks(ctx context.Context) {
+	if !nk.keepsLinks() {
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, linkWait)
 	defer cancel()
 
-	v.naming.noticed.Clear()
-	c := v.newComparison(v.trust.Load())
+	nk.v.naming.noticed.Clear()
+	c := nk.newComparison(nk.v.trust.Load())
 	handles := c.linkedHandles()
 	for _, t := range c.trust.issuers {
 		for _, issuer := range t.issuerNames {
@@ -197,7 +197,7 @@ func (c *comparison) linkQuietNames(ctx context.Context) {
 			isTaken[handle] = isTaken[handle] || c.isLinked([]string{handle}, bits)
 		}
 	}
-	if c.naming.rules.RowsIdentify {
+	if c.v.naming.rules.RowsIdentify {
 		return
 	}
 
@@ -231,7 +231,7 @@ func (c *comparison) storeLinks(ctx context.Context, t *trusted, bits uint32, ha
 			err = c.storeLasting(ctx, key, c.nextDate(key))
 		}
 		if err != nil {
-			c.config.Logger.Debug("could not store the link of an issuer's name", "iss", t.Issuer, "error", err)
+			c.v.config.Logger.Debug("could not store the link of an issuer's name", "iss", t.Issuer, "error", err)
 			return
 		}
 	}

@@ -305,6 +305,6 @@ func (v *Verified) siblingsCutoff() time.Time {
 		}
 	}
 
-	currentSecond := v.verifier.cutoff(v.issuer, v.at).Truncate(time.Second)
+	currentSecond := v.verifier.Planner().cutoff(v.issuer, v.at).Truncate(time.Second)
 	return duration.Later(cutoff, currentSecond.Add(-time.Millisecond))
 }

@@ -35,7 +35,7 @@ func (s service) wantEnded(t *testing.T, what string, want bool, tokens ...strin
 	t.Helper()
 	for _, raw := range tokens {
 		err := s.VerifyOthers(t.Context(), []string{raw}, token.Freshness{})
-		explained := slices.ContainsFunc(s.Explain(raw).Findings, covers)
+		explained := slices.ContainsFunc(s.Report().Explain(raw).Findings, covers)
 		if errors.Is(err, token.ErrRevoked) != want || explained != want {
 			t.Fatalf("%s: got %v, explained as revoked: %v; want ended: %v\n%s", what, err, explained, want, raw)
 		}
@@ -87,7 +87,7 @@ func tryHoldersLogout(t *testing.T, seed uint64) {
 	<-time.After(time.Minute)
 	here.logOut(t, actor)
 	want("after a repeat", false, others...)
-	if node.Check(there.Explain(actor).Verified.Token) != rescind.Revoked {
+	if node.Check(there.Report().Explain(actor).Verified.Token) != rescind.Revoked {
 		t.Fatalf("seed %d: a reader that knows only the jti accepts the token", seed)
 	}
 

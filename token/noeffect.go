@@ -13,8 +13,8 @@ import (
 
 // CheckTarget returns an error if the trusted issuers show that r can end no token. The caller stores nothing then. A
 // verifier without issuers, such as a standby's, cannot tell.
-func (v *Verifier) CheckTarget(r rescind.Revocation) error {
-	trust := v.trust.Load()
+func (rep Reporter) CheckTarget(r rescind.Revocation) error {
+	trust := rep.v.trust.Load()
 	t := trust.names.find(r.Issuer)
 	switch {
 	case r.Scope != rescind.ScopeIss && misprint.IsJWT(r.ID):
@@ -31,7 +31,7 @@ func (v *Verifier) CheckTarget(r rescind.Revocation) error {
 	case t.EventsOnly && r.Scope != rescind.ScopeKID && r.Scope != rescind.ScopeIss:
 		return &rescind.InvalidError{Field: "iss", Problem: "is trusted for security events only, so nothing was " +
 			"stored; name the issuer of the access tokens"}
-	case r.Scope == rescind.ScopeKID && t.ignoresKeyID() && !v.config.OthersHaveKeys:
+	case r.Scope == rescind.ScopeKID && t.ignoresKeyID() && !rep.v.config.OthersHaveKeys:
 		return &rescind.InvalidError{Field: "scope", Problem: "kid cannot stop the holder of a shared secret or a PEM " +
 			"key, who can write any kid, so nothing was stored; replace that key in the issuer's settings at every node"}
 	}
@@ -51,11 +51,11 @@ func (t *trusted) ignoresKeyID() bool {
 
 // CheckMatch returns an error if the tokens so far show that a record under key matches none. The caller stores the
 // record first, because later tokens may differ.
-func (v *Verifier) CheckMatch(key rescind.Key) error {
+func (rep Reporter) CheckMatch(key rescind.Key) error {
 	if key.Scope == rescind.ScopeIss {
 		return nil
 	}
-	t := v.trust.Load().names.find(key.Issuer)
+	t := rep.v.trust.Load().names.find(key.Issuer)
 	if t == nil {
 		t = &trusted{seen: new(seen)}
 	}

@@ -104,7 +104,7 @@ func TestSettingsAcceptWhatTheRefusalNames(t *testing.T) {
 			func(i *TrustedIssuer) { i.Types = []string{"app+jwt"} }, "a"},
 	} {
 		t.Run(c.claim+" "+c.found, func(t *testing.T) {
-			d := newApp(t, nil).Explain(c.token).Diagnosis
+			d := newApp(t, nil).Report().Explain(c.token).Diagnosis
 			if d.Claim != c.claim || !strings.Contains(d.Found, c.found) || !strings.Contains(d.Advice, c.setting) {
 				t.Errorf("by default: %+v; want %s, %s and %s", d, c.claim, c.found, c.setting)
 			}
@@ -159,7 +159,7 @@ func TestNoSettingAccepts(t *testing.T) {
 		{mintWith(`{"alg":"HS512"}`, good+`"sub":"a"`), ErrAlgorithm, "alg", "HS512"},
 	} {
 		a.want(t, c.token, c.want)
-		d := a.Explain(c.token).Diagnosis
+		d := a.Report().Explain(c.token).Diagnosis
 		if d.Claim != c.claim || !strings.Contains(d.Found, c.found) || (d.Advice == "") != (c.want == nil) {
 			t.Errorf("%+v; want %s and %s", d, c.claim, c.found)
 		}
@@ -238,7 +238,7 @@ func TestSecretsAsApplicationsStoreThem(t *testing.T) {
 		strings.ToUpper(hex.EncodeToString([]byte(testSecret))): "hex",
 	} {
 		a := newApp(t, func(i *TrustedIssuer) { i.HS256Secret = []byte(stored) })
-		if d := a.Explain(raw).Diagnosis; !strings.Contains(d.Advice, "hs256-secret-encoding") {
+		if d := a.Report().Explain(raw).Diagnosis; !strings.Contains(d.Advice, "hs256-secret-encoding") {
 			t.Errorf("without the setting: %+v", d)
 		}
 		newApp(t, func(i *TrustedIssuer) { i.HS256Secret, i.HS256SecretEncoding = []byte(stored), encoding }).
@@ -297,7 +297,7 @@ func TestLogoutEverywhereThenLogIn(t *testing.T) {
 			a := newApp(t, nil)
 			a.revoke(t, must(a.VerifyToEndSubject(before)).Subject())
 			a.now = epoch.Add(2 * time.Second)
-			if d := a.Explain(after).Diagnosis; !strings.Contains(d.Advice, c.advice) {
+			if d := a.Report().Explain(after).Diagnosis; !strings.Contains(d.Advice, c.advice) {
 				t.Errorf("without the setting: %+v", d)
 			}
 			if err := a.SetIssuers([]TrustedIssuer{appIssuer(c.change)}); err != nil {
@@ -315,11 +315,11 @@ func TestMisdatedTokensAreReportedAndCanBeRevoked(t *testing.T) {
 	} {
 		a := newApp(t, func(i *TrustedIssuer) { i.AccessLifetime, i.IssuedAtOffset = 10*time.Minute, 5*time.Minute })
 		raw := mint(`"iss":"ISS",` + claims)
-		if e := a.Explain(raw); e.Err == nil || !strings.Contains(e.Diagnosis.Advice, setting) {
+		if e := a.Report().Explain(raw); e.Err == nil || !strings.Contains(e.Diagnosis.Advice, setting) {
 			t.Errorf("%v, %+v", e.Err, e.Diagnosis)
 		}
 		a.revoke(t, must(a.VerifyToEndSession(raw)).Session())
-		if status, _ := a.Issuer(testIssuer); status.Misdated != setting || status.Ahead != 0 {
+		if status, _ := a.Report().Issuer(testIssuer); status.Misdated != setting || status.Ahead != 0 {
 			t.Errorf("%+v", status)
 		}
 		a.now = epoch.Add(55 * time.Minute)
@@ -334,7 +334,8 @@ func TestSubjectPrefix(t *testing.T) {
 	a.revoke(t, a.want(t, user, nil).Subject())
 	a.want(t, user, ErrRevoked)
 	a.want(t, admin, nil)
-	if bare, whole := a.SubjectWarnings(testIssuer, "7"), a.SubjectWarnings(testIssuer, "user:7"); len(bare) != 1 ||
+	bare, whole := a.Report().SubjectWarnings(testIssuer, "7"), a.Report().SubjectWarnings(testIssuer, "user:7")
+	if len(bare) != 1 ||
 		len(whole) != 0 || !strings.Contains(bare[0], "lookup") {
 		t.Errorf("warnings without the prefix: %q; with it: %q", bare, whole)
 	}
@@ -362,7 +363,7 @@ func TestTurningSettingsOnRevivesNoToken(t *testing.T) {
 			key.Issuer = iss
 			must(a.node.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckLocal))
 			a.want(t, raw, ErrRevoked)
-			if d := a.Explain(raw).Diagnosis; !strings.HasPrefix(d.Claim, key.Scope.String()) {
+			if d := a.Report().Explain(raw).Diagnosis; !strings.HasPrefix(d.Claim, key.Scope.String()) {
 				t.Errorf("%+v: %+v", key, d)
 			}
 		}
@@ -372,7 +373,7 @@ func TestTurningSettingsOnRevivesNoToken(t *testing.T) {
 func TestResolve(t *testing.T) {
 	a := newApp(t, everySetting)
 	for _, iss := range []string{testIssuer, "old", "https://app.test/refresh"} {
-		got := a.Resolve(rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: iss, ID: iss}})
+		got := a.Planner().Resolve(rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: iss, ID: iss}})
 		if got.Issuer != testIssuer || got.ID != testIssuer || !got.ExpiresAt.IsZero() {
 			t.Errorf("%s: %+v", iss, got)
 		}
@@ -381,13 +382,13 @@ func TestResolve(t *testing.T) {
 	for exp, want := range map[time.Duration]time.Duration{
 		-time.Hour: day - time.Hour, time.Hour: day + time.Hour, most - time.Hour: most, 2 * most: 2 * most,
 	} {
-		got := a.Resolve(rescind.Revocation{Key: rescind.Key{Issuer: "old"}, ExpiresAt: epoch.Add(exp)})
+		got := a.Planner().Resolve(rescind.Revocation{Key: rescind.Key{Issuer: "old"}, ExpiresAt: epoch.Add(exp)})
 		if got.ExpiresAt.Sub(epoch) != want {
 			t.Errorf("exp in %v: the revocation lasts %v; want %v", exp, got.ExpiresAt.Sub(epoch), want)
 		}
 	}
 	for _, iss := range []string{"", "other"} {
-		if r := (rescind.Revocation{Key: rescind.Key{Issuer: iss}, ExpiresAt: epoch}); a.Resolve(r) != r {
+		if r := (rescind.Revocation{Key: rescind.Key{Issuer: iss}, ExpiresAt: epoch}); a.Planner().Resolve(r) != r {
 			t.Errorf("%q was resolved", iss)
 		}
 	}
@@ -406,7 +407,7 @@ func TestRequireClaims(t *testing.T) {
 		a.want(t, raw, want)
 		_, err := a.VerifyToEndSession(raw)
 		wantError(t, err, want)
-		if d := a.Explain(raw).Diagnosis; want != nil && !strings.Contains(d.Advice, "require-claims") {
+		if d := a.Report().Explain(raw).Diagnosis; want != nil && !strings.Contains(d.Advice, "require-claims") {
 			t.Errorf("%s: %+v", claims, d)
 		}
 	}

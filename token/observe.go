@@ -108,10 +108,10 @@ type CheckStats struct {
 }
 
 // CheckStats returns the counts so far. Safe for concurrent use.
-func (v *Verifier) CheckStats() CheckStats {
-	s := CheckStats{Results: make(map[Result]uint64), Times: v.times.Snapshot()}
+func (rep Reporter) CheckStats() CheckStats {
+	s := CheckStats{Results: make(map[Result]uint64), Times: rep.v.times.Snapshot()}
 	for r := range numResults {
-		s.Results[r] = v.results[r].Load()
+		s.Results[r] = rep.v.results[r].Load()
 	}
 	return s
 }

@@ -159,10 +159,10 @@ func TestDisplacedNamesStillRevoke(t *testing.T) {
 		n.MustRevoke(t, rescind.Revocation{Key: key})
 		_, err = v.Verify(raw)
 		wantError(t, err, ErrRevoked)
-		found := slices.ContainsFunc(v.Explain(raw).Findings, func(f Finding) bool {
+		found := slices.ContainsFunc(v.Report().Explain(raw).Findings, func(f Finding) bool {
 			return f.Covers && strings.Contains(f.Value, key.ID)
 		})
-		if explains := len(v.Explain(raw).Findings) > 0; explains && !found {
+		if explains := len(v.Report().Explain(raw).Findings) > 0; explains && !found {
 			t.Errorf("%v: the explanation does not name it", key)
 		}
 	}

@@ -38,7 +38,8 @@ func TestRefreshTokensAreNotAccessTokens(t *testing.T) {
 		r.Header.Set("Authorization", "Bearer "+raw)
 		route.ServeHTTP(w, r)
 		if (asAccess != nil) != refresh || (w.Code == http.StatusOK) != refresh {
-			t.Errorf("%s: as an access token %v; at the refresh route %d", a.Explain(raw).Verified.Claims(), asAccess, w.Code)
+			t.Errorf("%s: as an access token %v; at the refresh route %d",
+				a.Report().Explain(raw).Verified.Claims(), asAccess, w.Code)
 		}
 	}
 }
@@ -66,7 +67,7 @@ func TestRevokingARefreshTokenEndsItsSession(t *testing.T) {
 func TestAccessLifetimeDatesNoRefreshToken(t *testing.T) {
 	a := newApp(t, everySetting)
 	verified := must(a.ForRefresh().Verify(mint(`"sub":"a","type":"refresh","exp":T+86400`)))
-	if status, _ := a.Issuer(testIssuer); verified.Token.IssuedAt != 0 || !status.Undated {
+	if status, _ := a.Report().Issuer(testIssuer); verified.Token.IssuedAt != 0 || !status.Undated {
 		t.Errorf("issued at %v; %+v", verified.Token.IssuedAt, status)
 	}
 }

@@ -161,9 +161,9 @@ func TestRemovedDecryptionKey(t *testing.T) {
 		wantError(t, v.SetIssuers([]TrustedIssuer{withKeys(dirKey(), slow)}), nil)
 		removeKey := must(v.PrepareIssuers([]TrustedIssuer{withKeys(dirKey())}))
 		var first sync.WaitGroup
-		misses := v.CacheStats().Misses
+		misses := v.Report().CacheStats().Misses
 		first.Go(func() { v.Verify(raw) })
-		for v.CacheStats().Misses == misses { // The decryption follows the miss.
+		for v.Report().CacheStats().Misses == misses { // The decryption follows the miss.
 			runtime.Gosched()
 		}
 		if round == 0 {

@@ -243,7 +243,7 @@ func TestKeySourcesTellTheAge(t *testing.T) {
 		o := &origin{fail: errors.New("down")}
 		v := remoteVerifier(t, o, io.Discard)
 		synctest.Wait()
-		if got := v.KeySources(); len(got) != 1 || got[0].Keys != 0 || got[0].Failures != 1 ||
+		if got := v.Report().KeySources(); len(got) != 1 || got[0].Keys != 0 || got[0].Failures != 1 ||
 			strings.Contains(got[0].URL, "CANARY") {
 			t.Errorf("%+v", got)
 		}
@@ -253,7 +253,7 @@ func TestKeySourcesTellTheAge(t *testing.T) {
 		o.serve(nil, 0, errors.New("down"))
 		advance(time.Hour)
 		synctest.Wait()
-		got := v.KeySources()[0]
+		got := v.Report().KeySources()[0]
 		if got.Issuer != testIssuer || got.Keys != 1 || got.Age < time.Hour || got.Age > time.Hour+5*time.Second ||
 			got.Failures < 10 {
 			t.Errorf("%+v", got)

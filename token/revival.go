@@ -24,6 +24,13 @@ import (
 	"rescind/token/internal/names"
 )
 
+// NameKeeper keeps a change of the issuers' names or claims from reviving a revoked token. It stores markers of the
+// settings beside the revocations, and compares later settings with them. It is safe for concurrent use.
+type NameKeeper struct{ v *Verifier }
+
+// NameKeeper returns the name keeper of v.
+func (v *Verifier) NameKeeper() NameKeeper { return NameKeeper{v: v} }
+
 // settleWait limits the wait for a record that a comparison stores.
 const settleWait = 5 * time.Second
 
@@ -47,23 +54,23 @@ type naming struct {
 
 // RequireNames makes the verifier refuse the issuers that would revive a stored revocation. It then accepts no token
 // before CheckNames has passed, and SetIssuers fails for such issuers.
-func (v *Verifier) RequireNames(rules issuernames.Rules) {
-	if v.node.Holdings == nil {
+func (nk NameKeeper) RequireNames(rules issuernames.Rules) {
+	if nk.v.node.Holdings == nil {
 		return
 	}
-	v.naming.rules = rules
-	v.naming.comparing = make(chan struct{}, 1)
-	v.naming.isPending.Store(true)
-	v.naming.isRequired.Store(true)
+	nk.v.naming.rules = rules
+	nk.v.naming.comparing = make(chan struct{}, 1)
+	nk.v.naming.isPending.Store(true)
+	nk.v.naming.isRequired.Store(true)
 }
 
 // CheckNames compares the issuers with the list, once. Its error matches ErrNotReady if the caller may retry.
-func (v *Verifier) CheckNames() error {
-	n := &v.naming
+func (nk NameKeeper) CheckNames() error {
+	n := &nk.v.naming
 	if !n.isPending.Load() {
 		return nil
 	}
-	if v.config.Checker.Check(rescind.Token{IssuedAt: rescind.MillisOf(v.config.Now())}) == rescind.Unknown {
+	if nk.v.config.Checker.Check(rescind.Token{IssuedAt: rescind.MillisOf(nk.v.config.Now())}) == rescind.Unknown {
 		return ErrNotReady
 	}
 
@@ -73,7 +80,7 @@ func (v *Verifier) CheckNames() error {
 		return n.refusal
 	}
 
-	c := v.newComparison(v.trust.Load())
+	c := nk.newComparison(nk.v.trust.Load())
 	if n.refusal = c.run(); n.refusal != nil {
 		return n.refusal
 	}
@@ -90,22 +97,23 @@ func (v *Verifier) CheckNames() error {
 }
 
 // hasPassedNames is CheckNames for a caller that cannot return the cause. It logs a refusal once.
-func (v *Verifier) hasPassedNames() bool {
-	err := v.CheckNames()
-	if err != nil && !errors.Is(err, ErrNotReady) && !v.naming.isLogged.Swap(true) {
-		v.config.Logger.Error("no token is accepted, because the settings would revive a revoked one", "cause", err.Error())
+func (nk NameKeeper) hasPassedNames() bool {
+	err := nk.CheckNames()
+	if err != nil && !errors.Is(err, ErrNotReady) && !nk.v.naming.isLogged.Swap(true) {
+		nk.v.config.Logger.Error("no token is accepted, because the settings would revive a revoked one",
+			"cause", err.Error())
 	}
 	return err == nil
 }
 
 // checkReload returns an error if next would revive a record that old looks up. Before the first comparison has passed,
 // the list may be incomplete, and that comparison will judge next.
-func (v *Verifier) checkReload(old, next *trust) error {
-	if !v.naming.isRequired.Load() || v.naming.isPending.Load() {
+func (nk NameKeeper) checkReload(old, next *trust) error {
+	if !nk.v.naming.isRequired.Load() || nk.v.naming.isPending.Load() {
 		return nil
 	}
 
-	c := v.newComparison(next)
+	c := nk.newComparison(next)
 	c.old = old
 	if err := c.run(); err != nil {
 		return err
@@ -115,7 +123,7 @@ func (v *Verifier) checkReload(old, next *trust) error {
 
 // comparison compares one set of issuers with the list.
 type comparison struct {
-	*Verifier
+	NameKeeper
 	trust *trust
 	old   *trust // the issuers before a reload, or nil at a start
 
@@ -127,10 +135,10 @@ type comparison struct {
 	dueClaims []claimLinks
 }
 
-func (v *Verifier) newComparison(trust *trust) *comparison {
-	c := &comparison{Verifier: v, trust: trust, held: v.node.Holdings.Holdings()}
+func (nk NameKeeper) newComparison(trust *trust) *comparison {
+	c := &comparison{NameKeeper: nk, trust: trust, held: nk.v.node.Holdings.Holdings()}
 	c.past = func() issuernames.Past { return issuernames.Past{} }
-	if recall := v.naming.rules.Recall; recall != nil {
+	if recall := nk.v.naming.rules.Recall; recall != nil {
 		c.past = sync.OnceValue(recall)
 	}
 
@@ -157,7 +165,7 @@ func (n issuerName) withCompanions() []string {
 	return all
 }
 
-func (c *comparison) bits(issuer string) uint32 { return bitsOf(c.node.Holdings, issuer) }
+func (c *comparison) bits(issuer string) uint32 { return bitsOf(c.v.node.Holdings, issuer) }
 
 // run returns the first reason to refuse the issuers.
 func (c *comparison) run() error {
@@ -182,7 +190,7 @@ func (c *comparison) run() error {
 	return nil
 }
 
-func (c *comparison) hasParentsSettings() bool { return c.naming.inherits.Load() }
+func (c *comparison) hasParentsSettings() bool { return c.v.naming.inherits.Load() }
 
 // isUnchanged reports whether a reload leaves the names and claims of t as they are.
 func (c *comparison) isUnchanged(t *trusted) bool {
@@ -365,7 +373,7 @@ func (c *comparison) carryOver(end rescind.Record, t *trusted) {
 		c.due = append(c.due, rescind.Revocation{
 			Key:          rescind.Key{Scope: rescind.ScopeIss, Issuer: t.Issuer},
 			IssuedBefore: end.IssuedBefore.Time(),
-			ExpiresAt:    min(end.ExpiresAt, rescind.MillisOf(c.config.Now().Add(c.clusterLifetime()))).Time(),
+			ExpiresAt:    min(end.ExpiresAt, rescind.MillisOf(c.v.config.Now().Add(c.v.clusterLifetime()))).Time(),
 		})
 	}
 }
@@ -388,21 +396,21 @@ func (s namingSetting) valuesLookedUp(t *trusted) (values []string) {
 
 // hasLatestMarker reports whether t looks up the claim that the latest of the markers stands for. Earlier markers are
 // left over from a change that was permitted.
-func (v *Verifier) hasLatestMarker(t *trusted, issuer string, s namingSetting, markers rescind.Holding) bool {
+func (nk NameKeeper) hasLatestMarker(t *trusted, issuer string, s namingSetting, markers rescind.Holding) bool {
 	return slices.ContainsFunc(s.valuesLookedUp(t), func(value string) bool {
-		return v.expiryOf(s.markerKey(issuer, value)) >= markers.Until
+		return nk.expiryOf(s.markerKey(issuer, value)) >= markers.Until
 	})
 }
 
 func (c *comparison) hasBans(held rescind.Holding) bool {
-	return held.Cutoff > rescind.MillisOf(c.config.Now().Add(rescind.MaxClockSkew))
+	return held.Cutoff > rescind.MillisOf(c.v.config.Now().Add(rescind.MaxClockSkew))
 }
 
 // ownEnd returns the revocation of all tokens of the name with these bits. A withdrawal counts with its time.
 func (c *comparison) ownEnd(bits uint32) rescind.Record {
 	end := c.held[bits].Issuer
 	if end.Withdraws() {
-		end.IssuedBefore = min(end.ExpiresAt.Add(-c.clusterLifetime()), rescind.MillisOf(c.config.Now()))
+		end.IssuedBefore = min(end.ExpiresAt.Add(-c.v.clusterLifetime()), rescind.MillisOf(c.v.config.Now()))
 	}
 	return end
 }
@@ -426,7 +434,7 @@ func (c *comparison) outlastsLogouts(end rescind.Record, bits uint32) bool {
 
 // settle stores what a permitted change needs. A follower leaves that to its parent, and so does a helper.
 func (c *comparison) settle() error {
-	if c.naming.rules.OnlyReads || c.node.Following != nil {
+	if c.v.naming.rules.OnlyReads || c.v.node.Following != nil {
 		return nil
 	}
 
@@ -453,10 +461,10 @@ func (c *comparison) settle() error {
 }
 
 // storeOwn stores a record of the verifier's own, even in a full list.
-func (v *Verifier) storeOwn(ctx context.Context, r rescind.Revocation) error {
-	if v.node.Revoker == nil {
+func (nk NameKeeper) storeOwn(ctx context.Context, r rescind.Revocation) error {
+	if nk.v.node.Revoker == nil {
 		return errors.New("the node takes no revocations")
 	}
-	_, err := v.node.Revoker.Revoke(rescind.AsAdministrator(ctx), r, rescind.AckLocal)
+	_, err := nk.v.node.Revoker.Revoke(rescind.AsAdministrator(ctx), r, rescind.AckLocal)
 	return err
 }

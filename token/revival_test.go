@@ -51,7 +51,7 @@ func (h *history) change(entries ...token.TrustedIssuer) error {
 	}
 
 	if h.Verifier != nil {
-		h.Verifier.RenewLinks(h.Context())
+		h.Verifier.NameKeeper().RenewLinks(h.Context())
 	}
 
 	log := slog.New(slog.DiscardHandler)
@@ -60,8 +60,8 @@ func (h *history) change(entries ...token.TrustedIssuer) error {
 		h.Fatal(err)
 	}
 	h.Cleanup(v.Close)
-	v.RequireNames(issuernames.Rules{})
-	err = v.CheckNames()
+	v.NameKeeper().RequireNames(issuernames.Rules{})
+	err = v.NameKeeper().CheckNames()
 	if err == nil {
 		h.service = service{v, logout.New(h.node, v, log)}
 	}
@@ -275,7 +275,7 @@ func TestABanKeepsItsNameAndClaimThroughALongStop(t *testing.T) {
 		byID.SubjectClaim = "id"
 		stop := func() {
 			for _, each := range []*history{h, quiet} {
-				each.Verifier.RenewLinks(t.Context())
+				each.Verifier.NameKeeper().RenewLinks(t.Context())
 				each.service = service{}
 			}
 			time.Sleep(1000 * 24 * time.Hour)
@@ -319,8 +319,8 @@ func TestNoTokenPassesBeforeTheComparison(t *testing.T) {
 
 		h.node.SetTrouble(rescindtest.Trouble{NotReady: true})
 		renamed := startService(t, h.node, entry("new"))
-		renamed.Verifier.RequireNames(issuernames.Rules{})
-		if err := renamed.Verifier.CheckNames(); !errors.Is(err, token.ErrNotReady) {
+		renamed.Verifier.NameKeeper().RequireNames(issuernames.Rules{})
+		if err := renamed.Verifier.NameKeeper().CheckNames(); !errors.Is(err, token.ErrNotReady) {
 			t.Errorf("while the node loads: %v", err)
 		}
 

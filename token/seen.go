@@ -104,8 +104,8 @@ func (s *seen) noteNames(named, standard *rescind.Token) {
 
 // HasSeenOtherName reports whether the settings have named a token's user or session, whichever key revokes,
 // differently from that token's standard claim.
-func (v *Verifier) HasSeenOtherName(key rescind.Key) bool {
-	t := v.trust.Load().names.find(key.Issuer)
+func (rep Reporter) HasSeenOtherName(key rescind.Key) bool {
+	t := rep.v.trust.Load().names.find(key.Issuer)
 	switch {
 	case t == nil:
 		return false

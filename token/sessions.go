@@ -99,12 +99,12 @@ func (s *stream) watchForcedRefresh() (watches []func()) {
 
 // ForcedRefresh returns the revocation that makes the present access tokens of a user's sessions count as expired. It
 // has a cutoff only if the issuer is a trusted one. The caller sets the expiry.
-func (v *Verifier) ForcedRefresh(issuer, user string) rescind.Revocation {
+func (pl Planner) ForcedRefresh(issuer, user string) rescind.Revocation {
 	forced := rescind.Revocation{
 		Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: names.Beside(issuer, forcedRefresh), ID: user},
 	}
-	if t := v.trust.Load().names.exact[issuer]; t != nil { // The verifier knows no other issuer's clock.
-		forced.IssuedBefore = v.cutoff(t, v.config.Now()).Truncate(time.Millisecond)
+	if t := pl.v.trust.Load().names.exact[issuer]; t != nil { // The verifier knows no other issuer's clock.
+		forced.IssuedBefore = pl.cutoff(t, pl.v.config.Now()).Truncate(time.Millisecond)
 	}
 	return forced
 }
@@ -143,12 +143,12 @@ func (v *Verifier) sessionFinder() sessiontoken.Finder {
 }
 
 // vouchForSession returns a token that stands for an opaque refresh token in a logout.
-func (v *Verifier) vouchForSession(finder sessiontoken.Finder, refreshToken string) Vouched {
+func (pl Planner) vouchForSession(finder sessiontoken.Finder, refreshToken string) Vouched {
 	session, err := finder.Find(refreshToken)
 	if err != nil {
 		return Vouched{err: err}
 	}
-	t := v.trust.Load().names.exact[session.Issuer]
+	t := pl.v.trust.Load().names.exact[session.Issuer]
 	if t == nil {
 		return Vouched{err: ErrUnknownIssuer}
 	}
@@ -165,7 +165,7 @@ func (v *Verifier) vouchForSession(finder sessiontoken.Finder, refreshToken stri
 	key := new(jwks.Key)
 	described := describe(compact{payload: []byte("{}")}, header{}, c, key, t)
 	a := &signedToken{Verified: described, key: key, claims: c.keptClaims}
-	a.verifier = v
+	a.verifier = pl.v
 	a.issuer = t
 	a.isRetiredOpaque = session.IsRetired
 	return Vouched{token: a, err: t.assignNames(&a.Verified, &c, "")}

@@ -8,16 +8,16 @@ import (
 )
 
 // ShareKey reports whether the two trusted issuers with these names have a key in common.
-func (v *Verifier) ShareKey(a, b string) bool {
-	theirs := v.keysOf(b)
-	return slices.ContainsFunc(v.keysOf(a), func(key *jwks.Key) bool {
+func (rep Reporter) ShareKey(a, b string) bool {
+	theirs := rep.keysOf(b)
+	return slices.ContainsFunc(rep.keysOf(a), func(key *jwks.Key) bool {
 		return slices.ContainsFunc(theirs, func(other *jwks.Key) bool { return reflect.DeepEqual(key.Public, other.Public) })
 	})
 }
 
 // keysOf returns the keys that the named issuer has now. It has none before its key set has been fetched.
-func (v *Verifier) keysOf(issuer string) []*jwks.Key {
-	t := v.trust.Load().issuers[issuer]
+func (rep Reporter) keysOf(issuer string) []*jwks.Key {
+	t := rep.v.trust.Load().issuers[issuer]
 	if t == nil {
 		return nil
 	}

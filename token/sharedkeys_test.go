@@ -11,7 +11,7 @@ func TestShareKey(t *testing.T) {
 		issuerWithSecret("staff", "other"+readersSecret),
 	)
 	for other, want := range map[string]bool{"blog": true, "staff": false, "unknown": false} {
-		if got := v.ShareKey("shop", other); got != want {
+		if got := v.Report().ShareKey("shop", other); got != want {
 			t.Errorf("shop and %s share a key: %v", other, got)
 		}
 	}

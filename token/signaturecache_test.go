@@ -56,14 +56,14 @@ func TestRememberedSignatureGivesTheSameResult(t *testing.T) {
 				c.Now = func() time.Time { return now }
 			}, ecIssuer("a", key))
 			first, again := must(v.Verify(raw)), must(v.Verify(raw))
-			if st := v.CacheStats(); first.Token != again.Token || st.Signatures != 1 || st.SignatureHits != 1 {
+			if st := v.Report().CacheStats(); first.Token != again.Token || st.Signatures != 1 || st.SignatureHits != 1 {
 				t.Fatalf("first %+v, again %+v, %+v", first.Token, again.Token, st)
 			}
 			now = now.Add(c.later)
 			wantError(t, v.SetIssuers([]TrustedIssuer{c.issuer}), nil)
 			_, err := v.Verify(raw)
 			wantError(t, err, c.want)
-			if st := v.CacheStats(); c.want == nil && st.SignatureHits != 2 {
+			if st := v.Report().CacheStats(); c.want == nil && st.SignatureHits != 2 {
 				t.Errorf("the reload has dropped the signature: %+v", st)
 			}
 		})
@@ -80,7 +80,7 @@ func TestRememberedSignatureOfARevokedKey(t *testing.T) {
 	}, rescind.AckLocal))
 	_, err := v.Verify(raw)
 	wantError(t, err, ErrRevoked)
-	if st := v.CacheStats(); st.SignatureHits != 1 {
+	if st := v.Report().CacheStats(); st.SignatureHits != 1 {
 		t.Errorf("the signature was not remembered: %+v", st)
 	}
 }
@@ -108,7 +108,7 @@ func TestForgedSignaturesAreNotRemembered(t *testing.T) {
 		_, err := v.Verify(forged)
 		wantError(t, err, ErrSignature)
 	}
-	if st := v.CacheStats(); st.Signatures != 1 || st.SignatureHits != 0 {
+	if st := v.Report().CacheStats(); st.Signatures != 1 || st.SignatureHits != 0 {
 		t.Errorf("%+v", st)
 	}
 }
@@ -143,7 +143,7 @@ func TestSignatureCacheRespectsOtherLimits(t *testing.T) {
 			cfg.CacheSignatures = c.signatures
 		}, ecIssuer("a", key))
 		must(v.Verify(ecToken(t, key, payload(""))))
-		if got := v.CacheStats().Signatures; got != c.want {
+		if got := v.Report().CacheStats().Signatures; got != c.want {
 			t.Errorf("%+v: %d signatures", c, got)
 		}
 	}
@@ -176,8 +176,8 @@ func TestEncryptedTokenAlwaysReturnsToTheCache(t *testing.T) {
 	v := newVerifier(t, nil, signatureCacheOnly, issuer)
 	raw := encryptDir(t, ecToken(t, key, payload("")), nil)
 	must(v.authenticate(raw))
-	if again := must(v.authenticate(raw)); again.cheap || v.CacheStats().SignatureHits != 1 {
-		t.Errorf("seen before: %t; %+v", again.cheap, v.CacheStats())
+	if again := must(v.authenticate(raw)); again.cheap || v.Report().CacheStats().SignatureHits != 1 {
+		t.Errorf("seen before: %t; %+v", again.cheap, v.Report().CacheStats())
 	}
 }
 
@@ -263,7 +263,7 @@ func TestRememberedSignatureIsBoundToItsIssuer(t *testing.T) {
 	other.Issuer, other.IssuerAliases = "https://other.example", []string{testIssuer}
 	wantError(t, v.SetIssuers([]TrustedIssuer{other}), nil)
 	got := must(v.Verify(raw))
-	if st := v.CacheStats(); got.Token.Issuer != other.Issuer || st.SignatureHits != 0 || st.Signatures != 2 {
+	if st := v.Report().CacheStats(); got.Token.Issuer != other.Issuer || st.SignatureHits != 0 || st.Signatures != 2 {
 		t.Errorf("issuer %q, %+v", got.Token.Issuer, st)
 	}
 }
@@ -289,7 +289,7 @@ func TestHMACsAreNotRemembered(t *testing.T) {
 	for range 2 {
 		must(v.Verify(signHS(hsHeader, payload(""))))
 	}
-	if st := v.CacheStats(); st != (CacheStats{}) {
+	if st := v.Report().CacheStats(); st != (CacheStats{}) {
 		t.Errorf("%+v", st)
 	}
 }
@@ -306,7 +306,7 @@ func TestRememberedSignatureDoesNotReplaceDecryption(t *testing.T) {
 	wantError(t, v.SetIssuers([]TrustedIssuer{ecIssuer("a", key)}), nil)
 	_, err = v.Verify(raw)
 	wantError(t, err, ErrMalformed)
-	if st := v.CacheStats(); st.Signatures != 1 || st.SignatureHits != 0 {
+	if st := v.Report().CacheStats(); st.Signatures != 1 || st.SignatureHits != 0 {
 		t.Errorf("%+v", st)
 	}
 }
@@ -318,8 +318,8 @@ func TestRememberedSignatureDoesNotKeepLenientClaims(t *testing.T) {
 	v := newVerifier(t, nil, signatureCacheOnly, lenient)
 	raw := ecToken(t, key, payload(`"jti":7`))
 	must(v.Verify(raw))
-	if again := must(v.Verify(raw)); again.Token.ID != "7" || v.CacheStats().SignatureHits != 1 {
-		t.Fatalf("jti %q, %+v", again.Token.ID, v.CacheStats())
+	if again := must(v.Verify(raw)); again.Token.ID != "7" || v.Report().CacheStats().SignatureHits != 1 {
+		t.Fatalf("jti %q, %+v", again.Token.ID, v.Report().CacheStats())
 	}
 	wantError(t, v.SetIssuers([]TrustedIssuer{ecIssuer("a", key)}), nil)
 	_, err := v.Verify(raw)

@@ -24,11 +24,11 @@ type StatusSource struct {
 
 // StatusSources describes the status lists of each issuer that has StatusLists, sorted by issuer. It is safe for
 // concurrent use.
-func (v *Verifier) StatusSources() []StatusSource {
+func (rep Reporter) StatusSources() []StatusSource {
 	var all []StatusSource
-	for name, t := range v.trust.Load().issuers {
+	for name, t := range rep.v.trust.Load().issuers {
 		if t.lists != nil {
-			all = append(all, t.lists.describe(name, v.config.Now()))
+			all = append(all, t.lists.describe(name, rep.v.config.Now()))
 		}
 	}
 	slices.SortFunc(all, func(a, b StatusSource) int { return cmp.Compare(a.Issuer, b.Issuer) })

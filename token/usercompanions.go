@@ -48,17 +48,17 @@ func (l *userLinks) note(a *signedToken) {
 // recently seen that user's sub beside the issuer's SubjectClaim, the result before holds a revocation of the tokens
 // that have only sub. complete is false if the verifier has seen refresh tokens that may still escape. UserCompanions
 // is safe for concurrent use.
-func (v *Verifier) UserCompanions(subject rescind.Key) (before []rescind.Revocation, complete bool) {
-	t := v.trust.Load().names.find(subject.Issuer)
+func (pl Planner) UserCompanions(subject rescind.Key) (before []rescind.Revocation, complete bool) {
+	t := pl.v.trust.Load().names.find(subject.Issuer)
 	if t == nil {
 		return nil, true
 	}
 	links := &t.seen.links
 	complete = !t.seen.refreshLacksSubject.Load() || !t.seen.namedUser.Load() || links.agree.Load() && !links.differ.Load()
-	switch link := v.recent.link(t, subject.ID); {
+	switch link := pl.v.recent.link(t, subject.ID); {
 	case link == nil:
 	case link.sub != "" && len(link.sub) <= rescind.MaxIDLen:
-		r, _ := v.Complete(rescind.Revocation{Key: subject})
+		r, _ := pl.v.Complete(rescind.Revocation{Key: subject})
 		r.Issuer, r.ID = t.issuerNames[0].standIn, link.sub
 		before, complete = []rescind.Revocation{r}, true
 	case link.onlySub && !links.differ.Load():

@@ -157,7 +157,7 @@ func (v *Verified) Subject() rescind.Revocation {
 	}
 	cutoff := v.Token.IssuedAt.Time()
 	if v.verifier != nil {
-		if others := v.verifier.cutoff(v.issuer, v.at); others.After(cutoff) {
+		if others := v.verifier.Planner().cutoff(v.issuer, v.at); others.After(cutoff) {
 			cutoff = others
 		}
 	}

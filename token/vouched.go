@@ -235,7 +235,7 @@ func (v Vouched) PlanLogout() LogoutPlan {
 	}
 
 	p := logoutPlanner{verifier: v.token.verifier, isVouched: true}
-	t, err := p.verifier.admitToLogOut(Inspection{}, v.verify)
+	t, err := p.verifier.Planner().admitToLogOut(Inspection{}, v.verify)
 	if err == errSignerRevoked {
 		p.confirmSigner(t)
 	}

@@ -67,8 +67,8 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 
 // SubjectWarnings returns the reasons to suspect that a revocation or suspension of this subject affects no user, or
 // other users too. It is safe for concurrent use.
-func (v *Verifier) SubjectWarnings(issuer, subject string) []string {
-	t := v.trust.Load().names.find(issuer)
+func (rep Reporter) SubjectWarnings(issuer, subject string) []string {
+	t := rep.v.trust.Load().names.find(issuer)
 	if t == nil {
 		return nil
 	}

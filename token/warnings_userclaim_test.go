@@ -30,7 +30,7 @@ func TestTokensWithoutAUserAreLoggedOnce(t *testing.T) {
 				claims := strings.Replace(payload(fmt.Sprintf(`"jti":"%d"`, i)), `"sub"`, `"`+claim+`"`, 1)
 				must(v.Verify(signHS(hsHeader, claims)))
 			}
-			status, _ := v.Issuer(testIssuer)
+			status, _ := v.Report().Issuer(testIssuer)
 			if n := strings.Count(log.String(), "subject-claim"); n != c.lines || status.LacksUsers != c.lacks {
 				t.Errorf("LacksUsers is %v, and the log names subject-claim %d times: %s", status.LacksUsers, n, &log)
 			}

@@ -89,7 +89,7 @@ func TestAGuardDoesNotStartWithSettingsThatReviveABan(t *testing.T) {
 			aliased := named
 			aliased.Issuer.IssuerAliases = []string{guard.DefaultIssuer}
 			renamed := openGuard(t, auto.Open, aliased, env())
-			if status, _ := renamed.Verifier().ExplainSubject("shop", "7"); status.SuspendedUntil.IsZero() {
+			if status, _ := renamed.Verifier().Report().ExplainSubject("shop", "7"); status.SuspendedUntil.IsZero() {
 				t.Error("the alias does not keep the ban")
 			}
 			renamed.Close()

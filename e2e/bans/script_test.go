@@ -52,7 +52,7 @@ func TestOnlyALostNameMakesTheAPIWarnOfTheDefaultName(t *testing.T) {
 			launch.Must(t, errors.Join(script.Suspend(t.Context(), "bob"), script.Close()))
 
 			time.Sleep(15 * time.Second) // A node summarises its records only every few seconds.
-			if problems := api.Verifier().NamingProblems(); (len(problems) > 0) != wasUnnamed {
+			if problems := api.Verifier().NameKeeper().NamingProblems(); (len(problems) > 0) != wasUnnamed {
 				t.Errorf("the API was unnamed before: %v; it reports %v", wasUnnamed, problems)
 			}
 		})

@@ -47,7 +47,7 @@ func TestReleasedCopiesOfABanOpenWhole(t *testing.T) {
 func wantBans(t *testing.T, g *guard.Guard, want bool) {
 	t.Helper()
 	for _, issuer := range []string{recorded.Issuer, guard.DefaultIssuer} {
-		status := must(g.Verifier().ExplainSubject(issuer, "mallory"))(t)
+		status := must(g.Verifier().Report().ExplainSubject(issuer, "mallory"))(t)
 		if isBanned := !status.SuspendedUntil.IsZero(); isBanned != want {
 			t.Errorf("under the issuer %s: %s", issuer, status.Why())
 		}

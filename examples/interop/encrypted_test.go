@@ -111,7 +111,7 @@ func TestEncryptedByOtherLibraries(t *testing.T) {
 			for _, raw := range answer.Tokens {
 				verified, err := kit.Verifier.Verify(raw)
 				if err != nil {
-					t.Fatalf("%v: %+v", err, kit.Verifier.Explain(raw).Diagnosis)
+					t.Fatalf("%v: %+v", err, kit.Verifier.Report().Explain(raw).Diagnosis)
 				}
 				orFatal(kit.Node.Revoke(t.Context(), verified.This(), rescind.AckLocal))(t)
 				if _, err := kit.Verifier.Verify(raw); !errors.Is(err, token.ErrRevoked) {

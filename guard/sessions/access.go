@@ -66,7 +66,7 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 	// The record must outlast every access token. A token from before a change of AccessLifetime may live longer than a
 	// new one, and only its row shows that. If the rows cannot be read, the record is stored and the error is returned.
 	rows, unread := m.store.OfUser(sessionstore.AsLogout(ctx), user)
-	forced := m.guard.Verifier().ForcedRefresh(m.host.Issuer.Get().Issuer, user)
+	forced := m.guard.Verifier().Planner().ForcedRefresh(m.host.Issuer.Get().Issuer, user)
 	until := rescind.MillisOf(forced.IssuedBefore.Add(m.config.AccessLifetime))
 	for _, row := range rows {
 		until = max(until, row.AccessUntil)
@@ -75,7 +75,7 @@ func (m *Manager) ForceRefresh(ctx context.Context, user string) error {
 
 	request := logout.Target{Revocation: forced, Incomplete: mayMiss, Reason: "refresh forced"}
 	for _, issuer := range filing.AlsoUnder {
-		forced.Key = m.guard.Verifier().ForcedRefresh(issuer, user).Key
+		forced.Key = m.guard.Verifier().Planner().ForcedRefresh(issuer, user).Key
 		request.Before = append(request.Before, forced)
 	}
 

@@ -116,7 +116,8 @@ func New(ctx context.Context, g *guard.Guard, c Config) (*Manager, error) {
 	if keeper, ok := g.Node().(sessionstore.Keeper); ok {
 		m.store = keeper.SessionStore()
 	}
-	for _, name := range g.Verifier().Names(rescind.Key{Scope: rescind.ScopeIss, Issuer: m.host.Issuer.Get().Issuer}) {
+	own := rescind.Key{Scope: rescind.ScopeIss, Issuer: m.host.Issuer.Get().Issuer}
+	for _, name := range g.Verifier().Planner().Names(own) {
 		m.issuerNames = append(m.issuerNames, name.Issuer)
 	}
 

@@ -236,7 +236,7 @@ func TestForceRefresh(t *testing.T) {
 		synctest.Wait()
 		wantIs(t, context.Cause(stream), token.ErrExpired)
 		a.wantLive(other)
-		if problems := a.guard.Verifier().NamingProblems(); len(problems) > 0 {
+		if problems := a.guard.Verifier().NameKeeper().NamingProblems(); len(problems) > 0 {
 			t.Errorf("the record is reported as %v", problems)
 		}
 

@@ -21,7 +21,7 @@ func NextLogin(cutoff time.Time) time.Time { return cutoff.Truncate(time.Second)
 // issuer dates its tokens that precisely.
 func (s *Service) nextLoginOf(issuer string, cutoff time.Time) time.Time {
 	if s.verifier != nil {
-		if status, _ := s.verifier.Issuer(issuer); status.IssuedAtPrecision == time.Millisecond {
+		if status, _ := s.verifier.Report().Issuer(issuer); status.IssuedAtPrecision == time.Millisecond {
 			return cutoff.Add(time.Millisecond)
 		}
 	}

@@ -66,7 +66,7 @@ func (s *Service) Revoke(ctx context.Context, what Target, from Sender, wait Wai
 		if err := s.CheckTarget(named); err != nil {
 			return Outcome{}, err
 		}
-		what.Incomplete = cmp.Or(what.Incomplete, s.verifier.CheckMatch(named.Key))
+		what.Incomplete = cmp.Or(what.Incomplete, s.verifier.Report().CheckMatch(named.Key))
 	}
 
 	out, err := s.store(ctx, what, from, wait)
@@ -135,7 +135,7 @@ func (t Target) recordsFor(purpose rules.Purpose) (main rescind.Revocation, befo
 }
 
 // CheckTarget returns the error with which a request by name for r would be refused before it is stored.
-func (s *Service) CheckTarget(r rescind.Revocation) error { return s.verifier.CheckTarget(r) }
+func (s *Service) CheckTarget(r rescind.Revocation) error { return s.verifier.Report().CheckTarget(r) }
 
 func isInvalid(err error) bool {
 	_, invalid := errors.AsType[*rescind.InvalidError](err)

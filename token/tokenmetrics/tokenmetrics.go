@@ -17,8 +17,8 @@ import (
 func OfVerifier(v *token.Verifier) prometheus.Collector {
 	return promtable.Of(func() *token.Verifier { return v }, slices.Concat(
 		ofVerifier,
-		promtable.Each[metric[*token.Verifier]]((*token.Verifier).KeySources, ofKeySource),
-		promtable.Each[metric[*token.Verifier]]((*token.Verifier).StatusSources, ofStatusSource),
+		promtable.Each[metric[*token.Verifier]](keySources, ofKeySource),
+		promtable.Each[metric[*token.Verifier]](statusSources, ofStatusSource),
 	))
 }
 
@@ -36,24 +36,24 @@ type (
 var ofVerifier = []metric[*token.Verifier]{
 	{"checks_total", "Token checks by /v1/check, the middleware and the interceptors, by result.", "result",
 		func(s *token.Verifier, put put) {
-			for result, n := range s.CheckStats().Results {
+			for result, n := range s.Report().CheckStats().Results {
 				put(n, result.String())
 			}
 		}},
 	{"check_seconds", "Time to check a token, sampled for one check in 1,024.", "",
-		func(s *token.Verifier, put put) { put(s.CheckStats().Times) }},
+		func(s *token.Verifier, put put) { put(s.Report().CheckStats().Times) }},
 	{"token_cache_hits_total", "Tokens found in the cache of verified tokens, which skips the signature check.", "",
-		func(s *token.Verifier, put put) { put(s.CacheStats().Hits) }},
+		func(s *token.Verifier, put put) { put(s.Report().CacheStats().Hits) }},
 	{"token_cache_misses_total", "Tokens not found in the cache of verified tokens, including malformed ones.", "",
-		func(s *token.Verifier, put put) { put(s.CacheStats().Misses) }},
+		func(s *token.Verifier, put put) { put(s.Report().CacheStats().Misses) }},
 	{"token_cache_tokens", "Entries in the cache of verified tokens.", "",
-		func(s *token.Verifier, put put) { put(s.CacheStats().Tokens) }},
+		func(s *token.Verifier, put put) { put(s.Report().CacheStats().Tokens) }},
 	{"token_cache_bytes", "Approximate memory used by the cache of verified tokens.", "",
-		func(s *token.Verifier, put put) { put(s.CacheStats().Bytes) }},
+		func(s *token.Verifier, put put) { put(s.Report().CacheStats().Bytes) }},
 	{"signature_cache_hits_total", "Misses of the token cache whose signature was remembered.", "",
-		func(s *token.Verifier, put put) { put(s.CacheStats().SignatureHits) }},
+		func(s *token.Verifier, put put) { put(s.Report().CacheStats().SignatureHits) }},
 	{"signature_cache_entries", "Remembered signatures; tokens.signature-cache limits them.", "",
-		func(s *token.Verifier, put put) { put(s.CacheStats().Signatures) }},
+		func(s *token.Verifier, put put) { put(s.Report().CacheStats().Signatures) }},
 }
 
 var ofKeySource = []metric[token.KeySource]{
@@ -93,3 +93,7 @@ var ofIssuer = []metric[issuer.Stats]{
 	{"refresh_reuses_total", "Reused refresh tokens, which suggest theft; each ended its session.", "",
 		func(s issuer.Stats, put put) { put(s.Reused) }},
 }
+
+func keySources(v *token.Verifier) []token.KeySource { return v.Report().KeySources() }
+
+func statusSources(v *token.Verifier) []token.StatusSource { return v.Report().StatusSources() }

@@ -80,7 +80,7 @@ func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
 	c.verifier = verifier
 	c.sides.own = own
 	if verifier != nil {
-		c.sides.shareKey = verifier.ShareKey
+		c.sides.shareKey = verifier.Report().ShareKey
 	}
 	c.applyLocked()
 }
@@ -165,7 +165,7 @@ func (c *Comparison) Conflict() error {
 func (c *Comparison) checkParentLooksUp(key rescind.Key) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.sides.checkParentLooksUp(key, c.verifier.HasSeenOtherName(key))
+	return c.sides.checkParentLooksUp(key, c.verifier.Report().HasSeenOtherName(key))
 }
 
 // Differences describes the other settings by which the two sides may judge a token differently, and any recent change

@@ -94,7 +94,7 @@ func TestASecondIssuerWithItsOwnKeyIsNoConcernOfTheParent(t *testing.T) {
 
 			s := sides{
 				own: []Entry{{TrustedIssuer: login}, {TrustedIssuer: second}}, parent: []issuer{parent},
-				shareKey: verifier.ShareKey,
+				shareKey: verifier.Report().ShareKey,
 			}
 			scopes := rescind.Scopes()
 			fails := slices.ContainsFunc(scopes[:], func(scope rescind.Scope) bool {

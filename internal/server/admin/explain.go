@@ -81,7 +81,7 @@ func (e *Endpoints) PostExplain(w http.ResponseWriter, r *http.Request) error {
 	case req.Iss.Set:
 		return &rescind.InvalidError{Field: "iss", Problem: "cannot be combined with token, which determines it"}
 	}
-	explain := e.Verifier.Explain
+	explain := e.Verifier.Report().Explain
 	switch {
 	case req.RequireType.Value == "refresh":
 		explain = e.Verifier.ForRefresh().Explain

@@ -57,7 +57,7 @@ func (e *Endpoints) LookUpSubject(issuer, subject string) (s token.SubjectStatus
 func (e *Endpoints) lookUp(iss wire.Text, subject string) (s token.SubjectStatus, warnings []string, err error) {
 	issuer, err := issuerOf(e.Issuer, rescind.ScopeSub, &revocationRequest{Iss: iss})
 	if err == nil {
-		s, err = e.Verifier.ExplainSubject(issuer, subject)
+		s, err = e.Verifier.Report().ExplainSubject(issuer, subject)
 	}
 	if err != nil {
 		return s, nil, aboutSubject(err)
@@ -65,7 +65,7 @@ func (e *Endpoints) lookUp(iss wire.Text, subject string) (s token.SubjectStatus
 
 	names := e.Logout.NamesOf(issuer)
 	for _, name := range slices.Concat(names.AlsoUnder, names.LiftUnder) {
-		other, err := e.Verifier.ExplainSubject(name, subject)
+		other, err := e.Verifier.Report().ExplainSubject(name, subject)
 		if err != nil {
 			return s, nil, err
 		}
@@ -73,11 +73,11 @@ func (e *Endpoints) lookUp(iss wire.Text, subject string) (s token.SubjectStatus
 	}
 
 	warnings = rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}.Warnings()
-	if _, trusted := e.Verifier.Issuer(s.Issuer); !trusted {
+	if _, trusted := e.Verifier.Report().Issuer(s.Issuer); !trusted {
 		warnings = append(warnings, "This node does not trust the issuer. Check its spelling.")
 	}
 	warnings = append(warnings, e.Logout.WarningsOf(names, subject, s.SuspendedUntil)...)
-	return s, append(warnings, e.Verifier.SubjectWarnings(issuer, subject)...), nil
+	return s, append(warnings, e.Verifier.Report().SubjectWarnings(issuer, subject)...), nil
 }
 
 // combined returns s with the later suspension and the later logout of s and other.

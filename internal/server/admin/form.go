@@ -60,7 +60,7 @@ func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Pla
 	if !e.Access.MayGoOn(operator) {
 		return dashboard.Revoked{}, dashboard.ErrTooMany
 	}
-	issuer, _ := e.Verifier.Issuer(p.Revocation.Issuer)
+	issuer, _ := e.Verifier.Report().Issuer(p.Revocation.Issuer)
 	if p.Revocation.Scope == rescind.ScopeSub && p.Revocation.IssuedBefore.Before(time.Now().Add(issuer.Ahead)) {
 		p.Revocation.IssuedBefore = time.Time{} // also cover tokens that were issued while the summary was read
 	}
@@ -87,7 +87,7 @@ func (e *Endpoints) namedBy(only string, f dashboard.Form) (
 	if f.Token == "" {
 		set := func(s string) wire.Text { return wire.Text{Value: s, Set: s != ""} }
 		rev, err = byName(only, &revocationRequest{Scope: set(f.Scope.String()), Iss: set(f.Issuer), ID: set(f.ID)})
-		return e.Verifier.Resolve(rev), nil, err
+		return e.Verifier.Planner().Resolve(rev), nil, err
 	}
 	verified, err := e.verifyNamed(f.Token)
 	if err != nil {

@@ -73,7 +73,7 @@ func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Target, er
 		err = e.byToken(&req, &want)
 	} else {
 		want.Revocation, err = byName(only, &req)
-		want.Revocation = e.Verifier.Resolve(want.Revocation)
+		want.Revocation = e.Verifier.Planner().Resolve(want.Revocation)
 		want.ByName = true
 	}
 	if err == nil {

@@ -185,7 +185,7 @@ func TestPlaygroundButtonsInEachState(t *testing.T) {
 func TestPlaygroundNamesTheRealCause(t *testing.T) {
 	first := func(u player) issuer.Pair { return u.p.browsers[0].visits[0].pair }
 	claims := func(u player) rescind.Token {
-		return u.p.nodes[0].Verifier.Explain(first(u).AccessToken).Verified.Token
+		return u.p.nodes[0].Verifier.Report().Explain(first(u).AccessToken).Verified.Token
 	}
 	for says, end := range map[string]func(player){
 		"The user is suspended.":         func(u player) { u.suspend("ada") },

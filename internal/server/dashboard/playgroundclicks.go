@@ -210,7 +210,7 @@ func (n PlaygroundNode) end(sessions []*visit, why string, request func() error)
 // hasEnded reports whether the node holds a record against the session of v. The session outlives an access token that
 // has expired, or that was revoked by its jti.
 func (n PlaygroundNode) hasEnded(v *visit) bool {
-	return slices.ContainsFunc(n.Verifier.Explain(v.pair.AccessToken).Findings, func(f token.Finding) bool {
+	return slices.ContainsFunc(n.Verifier.Report().Explain(v.pair.AccessToken).Findings, func(f token.Finding) bool {
 		return f.Covers && f.Name != rescind.ScopeJTI.String()
 	})
 }

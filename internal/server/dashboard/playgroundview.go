@@ -103,7 +103,7 @@ func (p *Playground) visitLocked(v *visit) visitView {
 	}
 
 	if shown.Over {
-		shown.Why = whyRejected(v, p.nodes[0].Verifier.Explain(v.pair.AccessToken))
+		shown.Why = whyRejected(v, p.nodes[0].Verifier.Report().Explain(v.pair.AccessToken))
 	}
 	if len(times) == len(p.nodes) {
 		shown.All = telemetry.FormatDuration(slices.Max(times))

@@ -90,7 +90,7 @@ func TestEveryLogoutCoversTheRefreshWindow(t *testing.T) {
 				t.Fatalf("%d: %s", rec.Code, rec.Body)
 			}
 			wantReason(t, r.Do("GET", refreshRoute, raw, "", ""), "revoked")
-			for _, f := range r.Config.Verifier.Explain(raw).Findings {
+			for _, f := range r.Config.Verifier.Report().Explain(raw).Findings {
 				if f.Covers && f.Record.ExpiresAt.Time().Before(exp.Add(window)) {
 					t.Errorf("the revocation ends at %v, within the window", f.Record.ExpiresAt.Time())
 				}
@@ -106,7 +106,7 @@ func TestAUseCoversTheRefreshWindow(t *testing.T) {
 	raw := apitest.AccessToken(t, "exp", exp.Unix())
 	apitest.WantStatus(t, r.Do("POST", "/v1/tokens/consume", raw, "application/json", `{"mode":"available"}`), 200)
 	wantReason(t, r.Do("GET", refreshRoute, raw, "", ""), "revoked")
-	if use := r.Config.Verifier.Explain(raw).Findings[0].Record; use.ExpiresAt.Time().Before(exp.Add(window)) {
+	if use := r.Config.Verifier.Report().Explain(raw).Findings[0].Record; use.ExpiresAt.Time().Before(exp.Add(window)) {
 		t.Errorf("the use is forgotten at %v, within the window", use.ExpiresAt.Time())
 	}
 }

@@ -26,11 +26,11 @@ func (a *API) newDashboard() *dashboard.Dashboard {
 	return dashboard.New(dashboard.Config{
 		Node: a.cfg.Node, Version: a.cfg.Version, Links: a.cfg.Links, Logger: a.log,
 		Draining: a.draining.Load, Drained: a.drained, Certificates: a.cfg.Certificates, Issuers: a.issuers,
-		Admit: a.admit, Explain: a.cfg.Verifier.Explain, RevocationWarnings: a.revocationWarnings,
+		Admit: a.admit, Explain: a.cfg.Verifier.Report().Explain, RevocationWarnings: a.revocationWarnings,
 		NamingProblems: a.namingProblems,
 		ExplainRefresh: a.cfg.Verifier.ForRefresh().Explain,
 		IssuerNames: func() (names []string) {
-			for _, s := range a.cfg.Verifier.Issuers() {
+			for _, s := range a.cfg.Verifier.Report().Issuers() {
 				names = append(names, s.Issuer)
 			}
 			return names

@@ -15,7 +15,7 @@ const inVainFor = 24 * time.Hour
 // issuers returns the status of the identity providers whose tokens this node accepts.
 func (a *API) issuers() (all []diagnosis.Issuer) {
 	entries := a.ledger.Entries()
-	for _, s := range a.cfg.Verifier.Issuers() {
+	for _, s := range a.cfg.Verifier.Report().Issuers() {
 		i := diagnosis.Issuer{
 			Name: promtable.Label(s.Issuer), Undated: s.Undated, Misdated: s.Misdated,
 			Fetched: s.Keys.URL != "", Keys: s.Keys.Keys, KeysAge: s.Keys.Age,
@@ -47,12 +47,12 @@ func (a *API) revocationWarnings() (all []diagnosis.RevocationWarning) {
 
 func (a *API) namingProblems() []diagnosis.NamingProblem {
 	return a.naming.get(a.settings.Load(), func() ([]diagnosis.NamingProblem, int) {
-		return a.findNamingProblems(), len(a.cfg.Verifier.Issuers())
+		return a.findNamingProblems(), len(a.cfg.Verifier.Report().Issuers())
 	})
 }
 
 func (a *API) findNamingProblems() (all []diagnosis.NamingProblem) {
-	for _, p := range a.cfg.Verifier.NamingProblems() {
+	for _, p := range a.cfg.Verifier.NameKeeper().NamingProblems() {
 		all = append(all, diagnosis.NamingProblem(p))
 	}
 	return all

@@ -96,7 +96,7 @@ type resourceMetadata struct {
 // GetResource serves the metadata that tells clients where to get a token for the API that this node protects.
 func (e *Endpoints) GetResource(w http.ResponseWriter, r *http.Request) {
 	m := resourceMetadata{Resource: cmp.Or(e.Resource, e.Access.URL()), Methods: []string{"header"}}
-	for _, i := range e.Verifier.Issuers() {
+	for _, i := range e.Verifier.Report().Issuers() {
 		if !i.EventsOnly {
 			m.Issuers = append(m.Issuers, i.Issuer)
 		}

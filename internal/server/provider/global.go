@@ -194,14 +194,14 @@ func (r *Reader) everythingOf(s *subject, by requester, only string) (m Message,
 	if sender == "" {
 		if sender = only; s.format() == "iss_sub" {
 			// An administrator may name any alias, as at /v1/revocations.
-			s.Iss = r.verifier.Resolve(rescind.Revocation{Key: rescind.Key{Issuer: s.Iss}}).Issuer
+			s.Iss = r.verifier.Planner().Resolve(rescind.Revocation{Key: rescind.Key{Issuer: s.Iss}}).Issuer
 			sender = s.Iss
 		}
 		if sender == "" {
 			return m, &denied{http.StatusBadRequest, "invalid_request",
 				"this node accepts tokens from several issuers; use the format iss_sub"}
 		}
-		if _, known := r.verifier.Issuer(sender); !known {
+		if _, known := r.verifier.Report().Issuer(sender); !known {
 			return m, &denied{http.StatusNotFound, "invalid_request",
 				"this node does not accept tokens from that issuer"}
 		}
@@ -219,7 +219,7 @@ func (r *Reader) everythingOf(s *subject, by requester, only string) (m Message,
 	}
 	for _, user := range users {
 		e := ending{subject: user.subject, at: rescind.MillisOf(time.Now())}
-		if status, _ := r.verifier.Issuer(by.issuer); by.at > e.at.Add(status.Ahead) {
+		if status, _ := r.verifier.Report().Issuer(by.issuer); by.at > e.at.Add(status.Ahead) {
 			e.sender, e.at = by.issuer, by.at // its clock is further ahead than its tokens have shown
 		}
 		r.end(&m, e)

@@ -90,7 +90,7 @@ func TestExpiredTokenStillLinksItsUserToSub(t *testing.T) {
 		t.Fatal("the token passes")
 	}
 	user := rescind.Key{Scope: rescind.ScopeSub, Issuer: apitest.Issuer, ID: "42"}
-	if companions, _ := v.UserCompanions(user); len(companions) != 1 {
+	if companions, _ := v.Planner().UserCompanions(user); len(companions) != 1 {
 		t.Errorf("the user's logout has the companions %v", companions)
 	}
 }

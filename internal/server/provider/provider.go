@@ -151,7 +151,7 @@ func (r *Reader) end(m *Message, e ending) {
 	if e.session.ID == "" {
 		owner = e.subject.Issuer
 	}
-	seen, _ := r.verifier.Issuer(owner)
+	seen, _ := r.verifier.Report().Issuer(owner)
 	isSessionEnough := seen.WithSession && len(r.verifier.Warnings(owner, rescind.ScopeSID)) == 0
 	switch {
 	case e.session.ID == "":
@@ -185,7 +185,7 @@ func (r *Reader) end(m *Message, e ending) {
 // rescind.MaxClockSkew ahead of this node's clock.
 func (r *Reader) issuedBefore(e ending) time.Time {
 	now := rescind.MillisOf(time.Now())
-	seen, _ := r.verifier.Issuer(e.subject.Issuer)
+	seen, _ := r.verifier.Report().Issuer(e.subject.Issuer)
 	at := e.at
 	if e.sender != e.subject.Issuer {
 		at = min(e.at, now).Add(seen.Ahead)
@@ -213,7 +213,7 @@ func signed(err error) bool {
 func (r *Reader) Outcome(kind Kind, raw string, m Message, err error) Outcome {
 	o := Outcome{Issuer: m.Origin.Issuer, Kind: kind, Result: Applied, Reason: m.Empty, Proven: m.Signed}
 	if o.Issuer == "" {
-		o.Issuer = r.verifier.ClaimedIssuer(raw)
+		o.Issuer = r.verifier.Report().ClaimedIssuer(raw)
 	}
 	refused, isRefused := errors.AsType[*ssf.Refusal](err)
 	switch {

@@ -139,7 +139,7 @@ func one(n names, err error) ([]names, error) {
 // every issuer for which it may speak.
 func (r *Reader) owners(sender string) []string {
 	others := r.settings[sender].EventSubjects
-	if status, _ := r.verifier.Issuer(sender); status.EventsOnly && len(others) > 0 {
+	if status, _ := r.verifier.Report().Issuer(sender); status.EventsOnly && len(others) > 0 {
 		return others
 	}
 	return []string{sender}
@@ -149,7 +149,7 @@ func (r *Reader) owners(sender string) []string {
 // name with a slash in events, and without one in tokens.
 func (r *Reader) owner(sender, name string) (string, error) {
 	others := r.settings[sender].EventSubjects
-	status, known := r.verifier.Issuer(name)
+	status, known := r.verifier.Report().Issuer(name)
 	if known {
 		name = status.Issuer // name may be an alias
 	}

@@ -143,12 +143,13 @@ func (b *bed) guards() (values []any) {
 	b.noteToken("a session's refresh token", tokens.RefreshToken)
 	verified := must(g.Check(t.Context(), b.noteToken("an access token", tokens.AccessToken)))(t)
 	verified = verified.WithOthers([]string{b.text("a request's further token")})
-	explanation := g.Verifier().Explain(tokens.AccessToken)
+	explanation := g.Verifier().Report().Explain(tokens.AccessToken)
 
 	now := time.Now()
 	own := token.OwnClaims{Raw: b.text("a link"), IssuedAt: now, ExpiresAt: now.Add(time.Minute)}
 	vouched := g.Verifier().Vouch(guard.DefaultIssuer, own)
-	return append(values, g, g.Node(), g.Verifier(), new(g.Verifier().ForRefresh()), manager,
+	return append(values, g, g.Node(), g.Verifier(), new(g.Verifier().ForRefresh()), manager, g.Host(),
+		new(g.Verifier().Report()), new(g.Verifier().Planner()), new(g.Verifier().NameKeeper()),
 		verified, (*token.Inspected)(verified), &explanation, &vouched, must(vouched.Verify())(t))
 }
 

@@ -101,7 +101,7 @@ func TestSessionsOfStrapi(t *testing.T) {
 	s.want(nil, "another device", laptop)
 	s.logOutEverywhere(laptop.access)
 	s.want(token.ErrRevoked, "after logging out everywhere", laptop)
-	if status := s.verifier.Issuers()[0]; status.LacksUsers {
+	if status := s.verifier.Report().Issuers()[0]; status.LacksUsers {
 		t.Errorf("the node reports tokens without a user: %+v", status)
 	}
 }

@@ -127,7 +127,7 @@ func assemble(
 	if err := s.startTokenParts(cfg, &api); err != nil {
 		return nil, err
 	}
-	s.verifier.RequireNames(issuernames.Rules{OnPass: s.recordCheckedSettings})
+	s.verifier.NameKeeper().RequireNames(issuernames.Rules{OnPass: s.recordCheckedSettings})
 	s.recordSettings(ctx, cfg)
 	s.consultRecordedSettings()
 	api.Rooms = s.limits.stats

@@ -189,7 +189,7 @@ func (s *Service) Run(ctx context.Context, hangup <-chan os.Signal) error {
 		if s.reloader != nil {
 			retry.PauseUnless(context.Background(), s.reloader.config().Shutdown.Delay, s.node.Failed())
 		}
-		s.verifier.RenewLinks(background)
+		s.verifier.NameKeeper().RenewLinks(background)
 	case <-s.node.Failed():
 		cause = s.node.Err()
 	case cause = <-refused:

@@ -32,7 +32,7 @@ var ErrNotCompared = errors.New("the settings are good, but the start may still 
 // checkNames returns the error that must stop a ready node, or nil once its issuers have passed or ctx has ended.
 func (s *Service) checkNames(ctx context.Context) error {
 	for {
-		err := s.verifier.CheckNames()
+		err := s.verifier.NameKeeper().CheckNames()
 		if !errors.Is(err, token.ErrNotReady) {
 			return aboutIssuers(err)
 		}
@@ -150,8 +150,8 @@ func compareIssuers(cfg *config.Config, list token.Checker) error {
 	defer verifier.Close()
 
 	// The issuers are only prepared, as in a reload from none, so that no key is fetched.
-	verifier.RequireNames(issuernames.Rules{OnlyReads: true})
-	if err := verifier.CheckNames(); err != nil {
+	verifier.NameKeeper().RequireNames(issuernames.Rules{OnlyReads: true})
+	if err := verifier.NameKeeper().CheckNames(); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotCompared, err)
 	}
 	_, err = verifier.PrepareIssuers(issuers)
