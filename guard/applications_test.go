@@ -162,17 +162,19 @@ func TestPublicApplications(t *testing.T) {
 
 func (a application) isToldTheCures(t *testing.T) {
 	var told strings.Builder
-	g, login := a.open(t, guard.Config{}, &told), time.Now()
-	for range 2 { // the login, and its first renewal
-		d := a.issue("7", "", login)
-		// To the guard, a token with an unknown key is a forgery. The cure is then in the error, and not in the log.
-		if _, err := g.Check(t.Context(), d.access.Raw); a.keyPerUser {
-			fmt.Fprintln(&told, err)
+	for _, allowed := range [][]string{nil, {"sub"}} { // A refusal names one missing claim at a time.
+		g, login := a.open(t, guard.Config{AllowMissing: allowed}, &told), time.Now()
+		for range 2 { // the login, and its first renewal
+			d := a.issue("7", "", login)
+			// To the guard, a token with an unknown key is a forgery. The cure is then in the error, and not in the log.
+			if _, err := g.Check(t.Context(), d.access.Raw); a.keyPerUser {
+				fmt.Fprintln(&told, err)
+			}
+			if _, err := g.CheckRefresh(t.Context(), d.refresh.Raw); a.secondSecret {
+				fmt.Fprintln(&told, err)
+			}
+			time.Sleep(time.Second)
 		}
-		if _, err := g.CheckRefresh(t.Context(), d.refresh.Raw); a.secondSecret {
-			fmt.Fprintln(&told, err)
-		}
-		time.Sleep(time.Second)
 	}
 	for cure := range strings.FieldsSeq(a.told) {
 		if !strings.Contains(told.String(), cure) {

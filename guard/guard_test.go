@@ -23,6 +23,7 @@ import (
 	"rescind/follow/follower"
 	"rescind/guard"
 	"rescind/internal/storage/durable"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -78,6 +79,9 @@ var drivers = cluster.Drivers{
 func openMember(t *testing.T, cfg cluster.Config) *cluster.Node {
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	cfg.Drivers = drivers
+	if cfg.Memory == nil {
+		cfg.EmptyUntil = fixtures.EmptyUntil() // Many tests have tokens that are older than the list.
+	}
 	node := must(cluster.Open(t.Context(), cfg))
 	t.Cleanup(func() { node.Close() })
 	return node

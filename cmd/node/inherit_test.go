@@ -67,10 +67,11 @@ func newLoginService(t *testing.T, cfg guard.Config) *loginService {
 func (l *loginService) start(cfg guard.Config) {
 	cfg.Lifetime = 24 * time.Hour
 	l.Guard = openGuard(l.t, auto.Open, cfg, map[string]string{
-		"RESCIND_DATA_DIR":      l.dir,
-		"RESCIND_CLUSTER_ALONE": "true",
-		"RESCIND_FOLLOW_LISTEN": l.addr,
-		"RESCIND_CLUSTER_KEY":   base64.StdEncoding.EncodeToString(loginKey),
+		"RESCIND_DATA_DIR":          l.dir,
+		"RESCIND_CLUSTER_ALONE":     "true",
+		"RESCIND_STORE_EMPTY_UNTIL": fixtures.EmptyUntilText(),
+		"RESCIND_FOLLOW_LISTEN":     l.addr,
+		"RESCIND_CLUSTER_KEY":       base64.StdEncoding.EncodeToString(loginKey),
 	})
 }
 

@@ -49,11 +49,14 @@ func serveIn(t *testing.T, more string) *served {
 	put(t, s.file("node.yaml"), strings.ReplaceAll(more, "DIR", s.dir))
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan int, 1)
-	go func() {
-		ended <- run(ctx,
-			[]string{"serve", "--config", s.file("node.yaml"), "--http.addr", s.addr, "--data.dir", s.file("data"),
-				"--shutdown.delay", "0s", alone}, strings.NewReader(""), io.Discard, &s.log)
-	}()
+	args := []string{
+		"serve", "--config", s.file("node.yaml"), "--http.addr", s.addr, "--data.dir", s.file("data"),
+		"--shutdown.delay", "0s",
+	}
+	if isFollower := strings.Contains(more, "cluster: {follow:"); !isFollower {
+		args = append(args, alone)
+	}
+	go func() { ended <- run(ctx, args, strings.NewReader(""), io.Discard, &s.log) }()
 	t.Cleanup(func() {
 		stop()
 		if code := <-ended; code != 0 || t.Failed() {

@@ -55,6 +55,9 @@ func mint(user string) string {
 	return must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(app.Secret))
 }
 
+// firstDeployment is the variable of a member whose tokens are older than its list.
+func firstDeployment() string { return "RESCIND_STORE_EMPTY_UNTIL=" + fixtures.EmptyUntilText() }
+
 // freeAddr returns a loopback address on which nothing listens.
 func freeAddr() string { return must(proc.FreeAddr()) }
 

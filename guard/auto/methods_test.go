@@ -23,14 +23,13 @@ func TestMethodsWithEveryStore(t *testing.T) {
 		t.Run(store, func(t *testing.T) {
 			t.Parallel()
 			addr := freeAddr()
-			environ := []string{withKey, natsURL(t, t.TempDir())}
+			environ := []string{withKey, natsURL(t, t.TempDir()), firstDeployment()}
 			second := []string{withKey, "RESCIND_CLUSTER_FOLLOW=" + addr}
 			via := viaAuto
 			if store == "gossipguard" {
 				via = viaGossipGuard
 			}
 			if store == "memory" || store == "gossipguard" {
-				environ = append(environ, "RESCIND_STORE_EMPTY_UNTIL="+time.Now().Add(time.Hour).Format(time.RFC3339))
 				second = environ
 			} else {
 				environ = append(environ, "RESCIND_FOLLOW_LISTEN="+addr, "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms")

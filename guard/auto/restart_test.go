@@ -27,8 +27,7 @@ func TestADataDirectoryKeepsADeveloperLoggedIn(t *testing.T) {
 	})
 }
 
-// docs/library/database.md gives this reason for keeping the data directory on a volume.
-func TestANewDataDirectoryAcceptsLoggedOutTokens(t *testing.T) {
+func TestANewDataDirectoryRevivesNoToken(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		r := start(t, alone, "RESCIND_DATA_DIR="+first)
@@ -36,7 +35,7 @@ func TestANewDataDirectoryAcceptsLoggedOutTokens(t *testing.T) {
 		r.stop(t)
 
 		time.Sleep(time.Minute)
-		start(t, alone, "RESCIND_DATA_DIR="+second).expect(t, ended, nil)
+		start(t, alone, "RESCIND_DATA_DIR="+second).expect(t, ended, token.ErrPredated)
 		start(t, alone, "RESCIND_DATA_DIR="+first).expect(t, ended, token.ErrRevoked)
 	})
 }

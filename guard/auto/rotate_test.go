@@ -54,8 +54,8 @@ func TestCountersSurviveATotalRestart(t *testing.T) {
 	t.Parallel()
 	const shortWait = "RESCIND_CLUSTER_JOIN_TIMEOUT=100ms"
 	for name, environ := range map[string][]string{
-		"jetstream": {withKey, natsURL(t, t.TempDir()), "RESCIND_STORE_KIND=jetstream", shortWait},
-		"disk":      {alone, "RESCIND_DATA_DIR=" + t.TempDir()},
+		"jetstream": {withKey, natsURL(t, t.TempDir()), "RESCIND_STORE_KIND=jetstream", shortWait, firstDeployment()},
+		"disk":      {alone, "RESCIND_DATA_DIR=" + t.TempDir(), firstDeployment()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -76,7 +76,7 @@ func TestRotateSucceedsWhileJetStreamIsDown(t *testing.T) {
 	server := must(embedded.Start(embedded.Config{Listen: freeAddr(), StoreDir: t.TempDir(), Logger: quiet}))
 	defer server.Shutdown()
 	r := start(t, withKey, "RESCIND_NATS_URL="+server.ClientURL(), "RESCIND_STORE_KIND=jetstream",
-		"RESCIND_CLUSTER_JOIN_TIMEOUT=100ms", "RESCIND_CHECKS_ON_STALE=serve")
+		"RESCIND_CLUSTER_JOIN_TIMEOUT=100ms", "RESCIND_CHECKS_ON_STALE=serve", firstDeployment())
 	server.Shutdown()
 	for session, age := range map[string]time.Duration{"counted": 15 * time.Minute, "young": 0} {
 		raw := refreshOf(session, age)

@@ -80,7 +80,7 @@ func entrancesAt(t *testing.T, node interface {
 	guard.Node
 }) map[string]entrance {
 	g := must(guard.New(t.Context(), node, guard.Config{
-		Secret: apitest.Secret, Lifetime: 24 * time.Hour, Logger: quiet,
+		Secret: apitest.Secret, Lifetime: 24 * time.Hour, Logger: quiet, AllowMissing: []string{"sub", "sid"},
 		TokenFrom: []token.Extractor{token.Bearer, token.FromHeader("X-Token"), token.FromCookie("jwt")},
 	}))
 	t.Cleanup(func() { g.Close() })

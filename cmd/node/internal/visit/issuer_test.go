@@ -7,11 +7,11 @@ import (
 	"rescind/internal/storage/sqllog"
 )
 
-func TestTheWarningOfARenameAsksForTheAliasFirst(t *testing.T) {
+func TestTwoNamesWithOneSecretGetAWarning(t *testing.T) {
 	rows := []sqllog.Settings{{Issuer: "app", Fingerprints: 1}, {Issuer: "shop", Fingerprints: 1}}
 	for _, chosen := range rows {
 		warning := strings.Join(renameWarnings(rows, chosen), "\n")
-		if first, _, advises := strings.Cut(warning, "delete"); !advises || !strings.Contains(first, "IssuerAliases") {
+		if !strings.Contains(warning, "repeat the command with its present name") {
 			t.Errorf("for %s, the warning is %q", chosen.Issuer, warning)
 		}
 	}
