@@ -57,7 +57,10 @@ type fleetNode struct {
 }
 
 func (n fleetNode) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	receipt := must(n.Node.Revoke(ctx, r, ack))
+	receipt, err := n.Node.Revoke(ctx, r, ack)
+	if err != nil {
+		return receipt, err
+	}
 	receipt.Acknowledged = []rescind.NodeAck{{Node: "pod-a", After: time.Millisecond}}
 	receipt.Missing = []string{"pod-b"}
 	receipt.Warnings = []string{"Raise revocations.max at pod-c."}

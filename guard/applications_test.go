@@ -36,7 +36,8 @@ const week = 7 * 24 * time.Hour
 var applications = []application{{
 	source: "gothinkster/golang-gin-realworld-example-app common/utils.go",
 	access: `{"id":$user,"exp":$exp}`, accessLife: 24 * time.Hour,
-	told: "UserClaim sid iat", config: guard.Config{UserClaim: "id"},
+	told:   "UserClaim sid AccessLifetime",
+	config: guard.Config{UserClaim: "id", Issuer: token.TrustedIssuer{AccessLifetime: 24 * time.Hour}},
 }, {
 	source: "amitshekhariitbhu/go-backend-clean-architecture internal/tokenutil/tokenutil.go",
 	access: `{"name":"Ada","id":"$user","exp":$exp}`, accessLife: 2 * time.Hour,
@@ -53,7 +54,8 @@ var applications = []application{{
 }, {
 	source: "flipped-aurora/gin-vue-admin server/utils/jwt.go",
 	access: `{"UUID":"u-$user","ID":$user,"BufferTime":86400,"iss":"admin","nbf":$earlier,"exp":$exp}`, accessLife: week,
-	told: "UserClaim sid iat", config: guard.Config{UserClaim: "ID"},
+	told:   "UserClaim sid AccessLifetime",
+	config: guard.Config{UserClaim: "ID", Issuer: token.TrustedIssuer{AccessLifetime: week}},
 }, {
 	source: "usememos/memos server/auth/token.go",
 	access: `{"type":"access","status":"NORMAL","username":"ada","iss":"memos","aud":["user.access-token"],
@@ -76,7 +78,8 @@ var applications = []application{{
 }, {
 	source: "eddycjy/go-gin-example pkg/util/jwt.go",
 	access: `{"username":"$user","password":"p","iss":"gin-blog","exp":$exp}`, accessLife: 3 * time.Hour,
-	told: "UserClaim sid iat", config: guard.Config{UserClaim: "username"},
+	told:   "UserClaim sid AccessLifetime",
+	config: guard.Config{UserClaim: "username", Issuer: token.TrustedIssuer{AccessLifetime: 3 * time.Hour}},
 }, {
 	source: "go-nunu/nunu-layout-advanced pkg/jwt/jwt.go",
 	access: `{"UserId":"$user","iat":$iat,"nbf":$iat,"exp":$exp}`, accessLife: 90 * 24 * time.Hour,
@@ -100,7 +103,8 @@ var applications = []application{{
 }, {
 	source: "qiangxue/go-rest-api internal/auth/service.go",
 	access: `{"id":"$user","name":"demo","exp":$exp}`, accessLife: 72 * time.Hour,
-	told: "UserClaim sid iat", config: guard.Config{UserClaim: "id"},
+	told:   "UserClaim sid AccessLifetime",
+	config: guard.Config{UserClaim: "id", Issuer: token.TrustedIssuer{AccessLifetime: 72 * time.Hour}},
 }}
 
 // device holds the tokens of one login, as the application's own parser would return them.

@@ -2,6 +2,7 @@ package guard_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"net/http"
 	"net/http/httptest"
@@ -49,7 +50,8 @@ func TestGuardLogoutByCookies(t *testing.T) {
 type unconfirming struct{ *cluster.Node }
 
 func (n unconfirming) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	return must(n.Node.Revoke(ctx, r, ack)), rescind.ErrUnconfirmed
+	receipt, err := n.Node.Revoke(ctx, r, ack)
+	return receipt, cmp.Or(err, rescind.ErrUnconfirmed)
 }
 
 func TestUnconfirmedLogoutKeepsTheCookieForARetry(t *testing.T) {

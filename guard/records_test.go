@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"rescind"
 	"rescind/cluster"
 	"rescind/guard"
 )
@@ -18,7 +19,9 @@ func TestRepeatedLogoutsShareTheirRecords(t *testing.T) {
 		for i := range 3 {
 			call(handler, "/", mint(claims{"sub": "ada", "sid": fmt.Sprint(records), "jti": fmt.Sprint(records, i)}))
 		}
-		if got := node.Status().Total; got != records {
+		status := node.Status()
+		links := min(1, status.Revocations[rescind.ScopeJTI]) // The guard links its issuer's name in the background.
+		if got := status.Total - links; got != records {
 			t.Fatalf("the node holds %d records, want %d", got, records)
 		}
 	}

@@ -63,7 +63,7 @@ func TestOneUserCannotFillTheListWithSessions(t *testing.T) {
 			call(signOut, fmt.Sprint("/?sid=", i), eve)
 		}
 		want(t, call(signOut, "/?sid=next", eve), 429, "")
-		if held := node.Status().Total; held > 400/32+1 {
+		if held := node.Status().Revocations[rescind.ScopeSID]; held > 400/32+1 {
 			t.Errorf("one user holds %d of 400 records", held)
 		}
 	})

@@ -114,8 +114,17 @@ func entrancesAt(t *testing.T, node interface {
 	}
 }
 
-// logOut sends a request whose headers are given as lines, through a proxy.
-func (e entrance) logOut(path, headers, body string) *httptest.ResponseRecorder {
+// logOut repeats a logout while the parent is too slow for it, as a client would. A guard ignores the timeout.
+func (e entrance) logOut(path, headers, body string) (got *httptest.ResponseRecorder) {
+	fixtures.Poll(func() bool {
+		got = e.send(path, headers, body)
+		return !strings.Contains(got.Body.String(), "problem:pending")
+	})
+	return got
+}
+
+// send sends a logout whose headers are given as lines, through a proxy.
+func (e entrance) send(path, headers, body string) *httptest.ResponseRecorder {
 	r, w := httptest.NewRequest("DELETE", path+"?timeout=30s", strings.NewReader(body)), httptest.NewRecorder()
 	r.RemoteAddr, r.Header["X-Forwarded-For"] = "127.0.0.1:1", []string{"10.0.0.1"}
 	for line := range strings.SplitSeq(headers, "\n") {
