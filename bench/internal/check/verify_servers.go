@@ -4,18 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"slices"
-	"sync"
 	"time"
 
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/protobuf/proto"
 
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
@@ -53,26 +49,19 @@ func (s verifyBench) servers(ctx context.Context, f *fixture.Fixture, r *report.
 	auth.RegisterAuthorizationServer(bare, allowAll{})
 	oursGRPC, err3 := serveGRPC(ctx, f, pacedServer{extauthz.NewGRPCServer(api, nil)})
 	emptyGRPC, err4 := serveGRPC(ctx, f, bare)
-	sameHTTP, err5 := serveHTTP(f, readyMadeHTTP(api, tokens[0]))
-	sameGRPC, err6 := serveGRPC(ctx, f, readyMadeGRPC(api))
-	if err := cmp.Or(err1, err2, err3, err4, err5, err6); err != nil {
+	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return err
 	}
 	add("check.http", oursHTTP, emptyHTTP)
 	add("check.grpc", oursGRPC, emptyGRPC)
-	add("check.http.ready", sameHTTP, emptyHTTP)
-	add("check.grpc.ready", sameGRPC, emptyGRPC)
 	err = r.Interleave(ctx, s.rounds, steps)
 	r.Grid(report.Grid{
-		Title: "One request about a known token, over one connection",
-		Caption: "Client and server share this process. The HTTP client allocates nothing; the gRPC client does. " +
-			"A ready-made answer shows what it costs only to send and to read what Rescind says.",
-		Prefix: "check.*.",
+		Title:   "One request about a known token, over one connection",
+		Caption: "Client and server share this process. The HTTP client allocates nothing; the gRPC client does.",
+		Prefix:  "check.*.",
 		Rows: []report.Label{
 			{"Rescind /v1/check", "http"}, {"an empty net/http handler", "http.empty"},
-			{"net/http with our answer ready-made", "http.ready"},
 			{"Rescind ext_authz", "grpc"}, {"an empty gRPC handler", "grpc.empty"},
-			{"gRPC with our answer ready-made", "grpc.ready"},
 		},
 		Columns: []report.Label{{"ns", "ns"}, {"times empty", "ratio.empty"}, {"allocations", "allocs"}},
 	})
@@ -137,38 +126,6 @@ func serveGRPC(ctx context.Context, f *fixture.Fixture, s grpcServer) (client, e
 		}
 		return err
 	}, nil
-}
-
-// readyMadeHTTP returns a plain server that repeats the answer of /v1/check about one token.
-func readyMadeHTTP(api *httpapi.API, raw string) *http.Server {
-	answer, request := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/check", nil)
-	request.Header.Set("Authorization", "Bearer "+raw)
-	api.Handler().ServeHTTP(answer, request)
-	repeat := func(w http.ResponseWriter, _ *http.Request) { maps.Copy(w.Header(), answer.Header()) }
-	return &http.Server{Handler: http.HandlerFunc(repeat)} // #nosec G112 -- the floor sets no deadlines
-}
-
-// readyMadeGRPC returns a plain server that repeats the first answer of ext_authz.
-func readyMadeGRPC(api *httpapi.API) *grpc.Server {
-	s := grpc.NewServer()
-	auth.RegisterAuthorizationServer(s, &repeater{ours: extauthz.NewServer(api)})
-	return s
-}
-
-type repeater struct {
-	ours   *extauthz.Server
-	once   sync.Once
-	answer auth.CheckResponse
-}
-
-func (r *repeater) Check(ctx context.Context, request *auth.CheckRequest) (_ *auth.CheckResponse, err error) {
-	r.once.Do(func() {
-		first, err1 := r.ours.Check(ctx, request)
-		wire, err2 := proto.Marshal(first)
-		r.answer.ProtoReflect().SetUnknown(wire) // sent as it is, so that encoding costs nothing either
-		err = cmp.Or(err1, err2)
-	})
-	return &r.answer, err
 }
 
 // allowAll is the empty gRPC handler.

@@ -92,7 +92,7 @@ func databaseArgs(f *fixture.Fixture, list string, shared []string, server strin
 // addDatabaseTrials adds the trials of --database to steps. Each trial ends with a step that adds its table, so that
 // an interrupted run keeps what it has measured.
 func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Steps) {
-	ours := replicaSystem{key: "sql", name: "Rescind, PostgreSQL", start: b.onPostgres(rescindList, true)}
+	ours := replicaSystem{key: "sql", name: "Rescind, PostgreSQL", start: b.onPostgres(rescindList, true), meetsLate: true}
 	withoutGossip := replicaSystem{
 		key: "sql_off", name: "the same with gossip.off",
 		start: b.onPostgres(rescindList, false), clients: clientsWithoutGossip,

@@ -133,6 +133,11 @@ func (b *replicasBench) measureNext(ctx context.Context, f *fixture.Fixture, pre
 	if _, err := d.add(ctx, appReplicas); err != nil {
 		return err
 	}
+	if s.meetsLate {
+		if err := c.awaitFleet(ctx, settleWithin); err != nil {
+			return err
+		}
+	}
 	measure.Sleep(ctx, b.idle)
 
 	rounds := min(nextRounds, b.next)

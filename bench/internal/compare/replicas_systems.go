@@ -20,6 +20,9 @@ type replicaSystem struct {
 	setup     string // how the system is configured
 	isRedis   bool
 
+	// meetsLate is set if replicas that are ready may not gossip with each other yet, as with a database.
+	meetsLate bool
+
 	clients int // how many users log out at once in measureNext; 0 means 1
 	start   startSystem
 }
@@ -95,7 +98,7 @@ func replicaSystems(r *report.Result) []replicaSystem {
 		{key: "nats", name: "Rescind, NATS", setup: memory + "one NATS server relays", start: inMemory(false, true)},
 		{key: "both", name: "Rescind, both", setup: memory + "gossip and NATS both run", start: inMemory(true, true)},
 		{
-			key: mariaDBKey, name: "Rescind, " + mariaDBOrMySQL(), start: onMariaDB(r),
+			key: mariaDBKey, name: "Rescind, " + mariaDBOrMySQL(), start: onMariaDB(r), meetsLate: true,
 			setup: "the replicas gossip, and keep their list in one server that syncs its writes",
 		},
 		{

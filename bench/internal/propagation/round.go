@@ -25,9 +25,9 @@ type Round struct {
 
 // Trip is the record of one message.
 type Trip struct {
-	From                  int
-	Due, Called, Returned time.Time
-	Took                  []time.Duration // from Called, by node; 0: it never arrived there
+	From        int
+	Due, Called time.Time
+	Took        []time.Duration // from Called, by node; 0: it never arrived there
 }
 
 // NewRound returns a round of n messages. The first origins nodes take turns sending, and every other node is expected
@@ -49,7 +49,7 @@ func (c *Round) Run(ctx context.Context, rate int, send func(i, from int) error)
 		if err := send(i, c.Trips[i].From); err != nil {
 			fail(err)
 		}
-		c.Trips[i].Due, c.Trips[i].Returned = due, time.Now()
+		c.Trips[i].Due = due
 	})
 	for end := time.Now().Add(c.Timeout); c.awaits(ctx.Err() == nil && time.Now().Before(end)); {
 		measure.Sleep(ctx, 5*time.Millisecond)

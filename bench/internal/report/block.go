@@ -9,7 +9,6 @@ type Block struct {
 	Table       *Table       `json:"table,omitempty"`
 	Percentiles *Percentiles `json:"percentiles,omitempty"`
 	Lines       *Lines       `json:"lines,omitempty"`
-	Timeline    *Timeline    `json:"timeline,omitempty"`
 }
 
 // Add appends blocks to the page.
@@ -32,6 +31,3 @@ func (r *Result) Percentiles(p Percentiles) { r.Add(Block{Percentiles: &p}) }
 
 // Lines adds a plot of lines.
 func (r *Result) Lines(p Lines) { r.Add(Block{Lines: &p}) }
-
-// Timeline adds a plot of what happened when.
-func (r *Result) Timeline(p Timeline) { r.Add(Block{Timeline: &p}) }

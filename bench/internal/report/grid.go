@@ -15,7 +15,6 @@ type Grid struct {
 	Title, Caption string
 	Prefix         string // "compare.*."
 	Rows, Columns  []Label
-	Folded         bool // as in Table
 }
 
 // Row appends a row.
@@ -28,7 +27,7 @@ func (g Grid) figure(row, column Label) string {
 // Grid adds a table of figures. A row that lacks its first figure is left out; other missing figures are dashes.
 // The first column also shows the quartiles of its rounds.
 func (r *Result) Grid(g Grid) {
-	t := Table{Title: g.Title, Caption: g.Caption, Columns: []string{""}, Folded: g.Folded}
+	t := Table{Title: g.Title, Caption: g.Caption, Columns: []string{""}}
 	for _, column := range g.Columns {
 		t.Columns = append(t.Columns, column[0])
 	}

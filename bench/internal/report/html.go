@@ -88,8 +88,6 @@ func (b Block) drawable() drawable {
 		return b.Percentiles
 	case b.Lines != nil:
 		return b.Lines
-	case b.Timeline != nil:
-		return b.Timeline
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func TestPageStandsAlone(t *testing.T) {
 		t.Errorf("the style sheet has %s", found)
 	}
 	// Each of the plots twice, for wide and for narrow screens.
-	if want := 2 * 4; elements["svg"] != want {
+	if want := 2 * 3; elements["svg"] != want {
 		t.Errorf("there are %d drawings, want %d", elements["svg"], want)
 	}
 }

@@ -54,26 +54,3 @@ type Line struct {
 	Points bool `json:"points,omitempty"` // marks where the values are
 	Steps  bool `json:"steps,omitempty"`  // each value holds until the next
 }
-
-// Timeline shows events over time below lines of values, such as a node's reported staleness and its true lag.
-type Timeline struct {
-	Title   string   `json:"title"`
-	Caption string   `json:"caption,omitempty"`
-	Value   Axis     `json:"value"`
-	Lines   []Line   `json:"lines"`   // X in seconds since the start
-	Periods []Period `json:"periods"` // of faults, drawn as areas
-	Marks   []Mark   `json:"marks"`   // of moments, drawn as lines
-}
-
-// Period is a span of time, in seconds since the start.
-type Period struct {
-	Name string  `json:"name"`
-	From float64 `json:"from"`
-	To   float64 `json:"to"`
-}
-
-// Mark is one moment, in seconds since the start.
-type Mark struct {
-	Name string  `json:"name"`
-	At   float64 `json:"at"`
-}

@@ -31,12 +31,11 @@ func TestPlotsOfLittle(t *testing.T) {
 		{"none arrived", many(lost), false},
 		{"the same each time", many(same), false},
 		{"all of these", many(none, one, zero, lost, same), false},
-		{"empty others", []drawable{&Lines{}, &Timeline{}, &Lines{Lines: []Line{Spread("", nil)}}}, true},
+		{"empty others", []drawable{&Lines{}, &Lines{Lines: []Line{Spread("", nil)}}}, true},
 		{"one value", []drawable{
 			&Lines{Lines: []Line{Spread("", [][]float64{{1}})}},
 			&Lines{Lines: []Line{{X: []float64{1}, Y: []float64{1}}}},
 			&Lines{X: Axis{Log: true}, Y: Axis{Log: true}, Lines: []Line{{X: []float64{1}, Y: []float64{1}}}},
-			&Timeline{Lines: []Line{{X: []float64{1}, Y: []float64{0}}}, Marks: []Mark{{"m", 1}}},
 		}, false},
 		{
 			"what is not a number", []drawable{&Lines{Lines: []Line{{X: []float64{1, 2, math.NaN()},

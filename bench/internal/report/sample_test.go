@@ -59,25 +59,5 @@ func sample() *Result {
 				Dashed: true,
 			},
 		}})
-	tl := Timeline{
-		Title: "Claimed staleness over true lag", Value: Axis{Label: "Staleness", Unit: "ms", Log: true},
-		Periods: []Period{{"n2 is paused", 5, 11}, {"partition", 18, 27}}, Marks: []Mark{
-			{"NATS killed", 14}, {"NATS is back", 16.5}, {"equal again", 28.1},
-		},
-	}
-	var xs, claimed, lag []float64
-	for at := 0.0; at < 40; at += 0.02 {
-		xs = append(xs, at)
-		c, l := 250.0+30*math.Sin(at*9), 1+rng.Float64()
-		if at > 5 && at < 11 {
-			c, l = 250+1000*(at-5), 1000*(at-5)
-		}
-		if at > 18 && at < 27 {
-			c, l = 250+1000*(at-18), 1000*(at-18)
-		}
-		claimed, lag = append(claimed, c), append(lag, l)
-	}
-	tl.Lines = []Line{{Name: "claimed", X: xs, Y: claimed, Steps: true}, {Name: "true", X: xs, Y: lag, Steps: true}}
-	r.Timeline(tl)
 	return r
 }

@@ -11,7 +11,7 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// show records the figures and adds the tables and plots. It fails if a node understated its staleness, or if no claim
+// show records the figures and adds the tables. It fails if a node understated its staleness, or if no claim
 // could be audited.
 func (r *faultRun) show(out *report.Result) error {
 	slices.SortFunc(r.samples, func(a, b observation) int { return cmp.Compare(a.all.Asked, b.all.Asked) })
@@ -23,9 +23,6 @@ func (r *faultRun) show(out *report.Result) error {
 		"each node is asked how far it may be behind each other, and then about the oldest token that the other had "+
 		"acknowledged and that it is not known to refuse.",
 		faultNodes, r.reject, r.probes, r.every)
-	for _, i := range []int{serving, faultNodes - 1} {
-		out.Timeline(r.timeline(i))
-	}
 	r.whatFaultsDid(out)
 	r.showAnswers(out, false)
 	r.showAnswers(out, true)
@@ -68,34 +65,6 @@ func (r *faultRun) auditsDuring(p period) (n int) {
 		}
 	}
 	return n
-}
-
-// timeline plots the staleness that node i reported, and its real lag.
-func (r *faultRun) timeline(i int) report.Timeline {
-	t := report.Timeline{
-		Title: fmt.Sprintf("The staleness that %s claims, and its actual lag", nodeNames[i]),
-		Caption: "The line continues straight where the node does not answer or does not know its staleness. The " +
-			"actual lag is at least the lag that is drawn, and at most one round trip more. An answer that took " +
-			"longer than a second, as during a pause, is audited but not drawn.",
-		Value: report.Axis{Label: "behind", Unit: "s"},
-	}
-	claimed, truth := report.Line{Name: "claimed"}, report.Line{Name: "true", Steps: true}
-	for _, s := range r.samples {
-		if s.node != i || len(s.audits) == 0 || s.all.Answered-s.all.Asked > userTimeout {
-			continue // A request that spans a pause has no single time on the plot.
-		}
-		at := s.all.Answered.Seconds()
-		if s.all.Known {
-			claimed.X, claimed.Y = append(claimed.X, at), append(claimed.Y, s.all.Bound.Seconds())
-		}
-		truth.X, truth.Y = append(truth.X, at), append(truth.Y, s.all.True.Seconds())
-	}
-	t.Lines = []report.Line{claimed, truth}
-	for _, p := range r.periods {
-		t.Periods = append(t.Periods, report.Period{Name: p.name, From: p.from.Seconds(), To: p.to.Seconds()})
-		t.Marks = append(t.Marks, report.Mark{Name: "equal", At: p.converged.Seconds()})
-	}
-	return t
 }
 
 // maxima returns the largest reported staleness and the largest real lag of a node between from and to.

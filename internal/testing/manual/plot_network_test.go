@@ -23,7 +23,7 @@ var networkRows = []networkRow{
 	{label: "Redis look-up", figure: "next.redis.idle.request_round_trips", limit: 1},
 	{label: "blacklist table", figure: "database.next.blacklist.idle.request_round_trips", limit: 1},
 
-	{group: "the window", label: "Rescind, gossip", figure: "n5.gossip.p50_round_trips", limit: 0.5},
+	{group: "propagation", label: "Rescind, gossip", figure: "n5.gossip.p50_round_trips", limit: 0.5},
 	{label: "Rescind, NATS", figure: "n5.nats.p50_round_trips", limit: 1},
 	{label: "Redis pub/sub", figure: "n5.redis.p50_round_trips", limit: 1},
 
@@ -79,7 +79,7 @@ func (p *networkPlot) draw(trips []float64) string {
 	}
 
 	const caption = "The network is simulated, with a round trip of 20 ms. A black mark is the limit. " +
-		"The window and the logout are at 50 logouts a second."
+		"Propagation and logout are at 50 logouts a second."
 	p.printf(`<text x="20" y="%d" font-size="13" fill="#57606a">%s</text>`, height-14, caption)
 	p.printf(`</svg>`)
 	return p.svg.String()
