@@ -29,7 +29,7 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 // KnowsTime reports whether this machine's wall clock can be trusted. Three things must hold: the node is ready, no
 // majority of the reachable members disagrees with the clock, and the clock has not jumped since it was last compared
 // with the members' clocks. Otherwise a decision that depends on the time, such as whether a token has expired, is
-// unreliable; see token.ClockChecker. KnowsTime does no I/O and never waits.
+// unreliable. KnowsTime does no I/O and never waits.
 func (n *Node) KnowsTime() bool {
 	v := n.state.latest()
 	return v != nil && n.backend.answersChecks() && !n.state.clockJumped(v)

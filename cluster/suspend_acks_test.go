@@ -29,7 +29,7 @@ func TestASuspensionWaitsOnceForAllItsRecords(t *testing.T) {
 			r := newDatabaseRig(t, 1)
 			other := r.add(withoutGossip)
 			n := r.nodes[0]
-			service := &logout.Service{Node: n, Abilities: nodeapi.Resolve(n), Log: quiet, AckTimeout: time.Minute}
+			service := &logout.Service{Node: nodeapi.Adapt(n), Log: quiet, AckTimeout: time.Minute}
 			req := logout.Target{Revocation: rescind.Revocation{Key: user}, Action: logout.Suspend, Before: c.before}
 			req.FileUnder(issuernames.Names{AlsoUnder: c.alsoUnder})
 

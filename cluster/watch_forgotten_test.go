@@ -10,9 +10,9 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/gossip"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 	"rescind/internal/testing/fixtures"
-	"rescind/token"
 )
 
 // forgottenVersion names an origin that no node knows, like that of a replica which stopped a thousand starts ago.
@@ -20,8 +20,8 @@ const forgottenVersion = "00000000000000ff.1.7"
 
 // withItsFollower returns the member and a new follower of it, by a name for messages. A member in memory serves no
 // followers.
-func withItsFollower(t *testing.T, member *Node) map[string]token.FreshChecker {
-	nodes := map[string]token.FreshChecker{"member": member}
+func withItsFollower(t *testing.T, member *Node) map[string]nodeapi.Fresh {
+	nodes := map[string]nodeapi.Fresh{"member": member}
 	if member.InMemory() {
 		return nodes
 	}

@@ -57,8 +57,8 @@ func (g *Guard) LogoutClaims(ctx context.Context, c Claims) error {
 // succeeds in the cluster. Otherwise two replicas that are asked at once may both agree. Replicas in memory refuse a
 // use that follows the first one, because UseOnce waits for them as a logout does.
 func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
-	node := &g.logouts.Abilities
-	if node.Consumer == nil {
+	node := g.logouts.Node
+	if !node.Has(nodeapi.HasConsume) {
 		return errors.New("guard: UseOnce needs a node that implements token.Consumer, such as a member or a follower")
 	}
 
@@ -66,7 +66,7 @@ func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
 		step := t.ByHolder(t.This())
 		return g.logouts.Charge(step.User, step.Revocation, step.Before...)
 	}
-	err := g.vouch(c).Consume(rules.AsUrgentUse(ctx), strictIfOn{Abilities: node}, rescind.Strict, charge)
+	err := g.vouch(c).Consume(rules.AsUrgentUse(ctx), strictIfOn{node: node}, rescind.Strict, charge)
 	return advise(err)
 }
 
@@ -77,13 +77,13 @@ func (g *Guard) vouch(c Claims) token.Vouched {
 }
 
 // strictIfOn falls back to the mode rescind.Available if strict mode is off. A follower learns that only by trying.
-type strictIfOn struct{ *nodeapi.Abilities }
+type strictIfOn struct{ node nodeapi.Node }
 
 func (c strictIfOn) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
-	if c.Strict == nil || c.Strict.HasStrictMode() {
-		if err := c.Consumer.Consume(ctx, t, mode); !errors.Is(err, rescind.ErrStrictOff) {
+	if c.node.MayBeStrict() {
+		if err := c.node.Consume(ctx, t, mode); !errors.Is(err, rescind.ErrStrictOff) {
 			return err
 		}
 	}
-	return c.Consumer.Consume(ctx, t, rescind.Available)
+	return c.node.Consume(ctx, t, rescind.Available)
 }

@@ -198,7 +198,7 @@ func isNil(node Node) bool {
 
 // checkLifetime returns an error if a token with the given lifetime could outlive its logout at node.
 func checkLifetime(lifetime time.Duration, node Node) error {
-	if kept := token.Remembers(node); lifetime > kept {
+	if kept := nodeapi.Adapt(node).MaxLifetime(); lifetime > kept {
 		return fmt.Errorf("guard: Config.Lifetime is %v, but the node keeps a logout for only %v; raise "+
 			"MaxLifetime (tokens.max-lifetime) on every member, or Config.Lifetime where auto.Open starts the member; "+
 			"in a follower from followguard.Open or auto.Open, remove Lifetime to inherit the parent's",

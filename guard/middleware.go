@@ -56,5 +56,5 @@ func (g *Guard) UntilLogout(ctx context.Context, verified *token.Verified) (cont
 		cancel(token.ErrNoToken)
 		return ctx, func() {}
 	}
-	return token.UntilRevoked(ctx, g.logouts.Abilities.WatcherOrPoller(), verified)
+	return token.UntilRevoked(ctx, g.logouts.Node.Watcher(), verified)
 }

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/secret"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/offline"
 	"rescind/token"
 )
@@ -60,7 +61,7 @@ func Open(ctx context.Context, b Backend, cfg Config) (*Guard, error) {
 		if err := follower.AwaitParent(ctx); err != nil {
 			return nil, errors.Join(err, b.Close())
 		}
-		cfg.Lifetime = token.Remembers(node)
+		cfg.Lifetime = nodeapi.Adapt(node).MaxLifetime()
 	}
 	g, err := newGuard(context.WithoutCancel(ctx), node, cfg, ownLifetime)
 	if err != nil {

@@ -2,8 +2,8 @@ package rescindtest
 
 import "rescind"
 
-// MayHold implements token.HoldingsChecker.
+// MayHold implements nodeapi.Holder.
 func (n *Node) MayHold(issuer string) func() bool { return n.lone.MayHold(issuer) }
 
-// Holdings implements token.HoldingsChecker.
+// Holdings implements nodeapi.Holder.
 func (n *Node) Holdings() map[uint32]rescind.Holding { return n.lone.Holdings() }

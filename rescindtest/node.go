@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/rules"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 	"rescind/internal/storage/sessionstore"
 	"rescind/token"
@@ -38,12 +39,12 @@ type Node struct {
 func (n *Node) SessionStore() sessionstore.Store { return n.sessions }
 
 var _ interface {
-	token.FreshChecker
-	token.ClockChecker
+	nodeapi.Fresh
+	nodeapi.Clock
 	token.PeersChecker
 	token.LifetimeChecker
-	token.Explainer
-	token.Digester
+	nodeapi.Explainer
+	nodeapi.Digester
 	token.Revoker
 	token.Consumer
 	token.AliveWatcher
@@ -102,16 +103,16 @@ func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 	return n.lone.WatchToken(t, revoked)
 }
 
-// WaitFor implements token.FreshChecker. It does not wait, and returns rescind.ErrBehind for a version that this
+// WaitFor implements nodeapi.Fresh. It does not wait, and returns rescind.ErrBehind for a version that this
 // node has not issued.
 func (n *Node) WaitFor(ctx context.Context, versions string) error {
 	return n.lone.WaitFor(ctx, versions)
 }
 
-// FreshWithin implements token.FreshChecker.
+// FreshWithin implements nodeapi.Fresh.
 func (n *Node) FreshWithin(most time.Duration) bool { return n.lone.FreshWithin(most) }
 
-// KnowsTime implements token.ClockChecker.
+// KnowsTime implements nodeapi.Clock.
 func (n *Node) KnowsTime() bool { return n.lone.KnowsTime() }
 
 // ClocksAhead implements token.PeersChecker.
@@ -134,10 +135,10 @@ func (n *Node) ExtendLifetime(lifetime time.Duration) {
 	n.lone.SetMaxLifetime(max(n.MaxLifetime(), min(lifetime, rescind.MaxLifetimeLimit)))
 }
 
-// Explain implements token.Explainer.
+// Explain implements nodeapi.Explainer.
 func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.lone.Explain(t) }
 
-// Digest implements token.Digester.
+// Digest implements nodeapi.Digester.
 func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.lone.Digest(k) }
 
 // Alive implements token.AliveWatcher.

@@ -17,24 +17,10 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/token/internal/names"
 )
-
-// HoldingsChecker is a Checker that knows under which issuer names it holds records. *cluster.Node and *follower.Node
-// implement it. With any other Checker, each alias costs a lookup, and [NameKeeper.NamingProblems] finds nothing.
-type HoldingsChecker interface {
-	Digester
-	Explainer
-
-	// MayHold returns a function that reports whether there may be a record under this issuer name. That function must
-	// not block or allocate.
-	MayHold(issuer string) func() bool
-
-	// Holdings summarises the records in effect by their rescind.Digest.Issuer. The result may be some seconds old,
-	// and must not be modified.
-	Holdings() map[uint32]rescind.Holding
-}
 
 // namingSetting is a setting whose removal or change can revive tokens.
 type namingSetting struct {
@@ -154,7 +140,7 @@ func (t *trusted) heldScopes() (scopes uint8) {
 	return scopes
 }
 
-func bitsOf(d Digester, issuer string) uint32 {
+func bitsOf(d nodeapi.Digester, issuer string) uint32 {
 	return d.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: issuer}).Issuer()
 }
 
@@ -172,11 +158,11 @@ type NamingProblem struct {
 // token, and has no such problems. NamingProblems is meant for diagnosis, and is safe for concurrent use.
 func (nk NameKeeper) NamingProblems() (found []NamingProblem) {
 	trust := nk.v.trust.Load()
-	node := nk.v.node.Holdings
-	if node == nil || len(trust.issuers) == 0 || !nk.hasPassedNames() {
+	node := &nk.v.node
+	if !node.Has(nodeapi.HasHoldings) || len(trust.issuers) == 0 || !nk.hasPassedNames() {
 		return nil
 	}
-	if nk.v.node.Following != nil && !nk.v.node.KnowsTime() {
+	if nk.v.node.Has(nodeapi.IsFollower) && !nk.v.node.KnowsTime() {
 		return nil // A loading follower holds its parent's markers before it has inherited that parent's settings.
 	}
 	unclaimed := maps.Clone(node.Holdings())
@@ -317,9 +303,9 @@ func (nk NameKeeper) WatchNames(ctx context.Context) {
 
 // renewMarkers stores the markers that the held revocations need. The next call repeats what has failed.
 func (nk NameKeeper) renewMarkers(ctx context.Context, problems []NamingProblem) {
-	node := nk.v.node.Revoker
+	node := &nk.v.node
 	// A follower that may not write would keep the markers as pending revocations.
-	if node == nil || nk.v.node.Following != nil {
+	if !node.Has(nodeapi.HasRevoke) || nk.v.node.Has(nodeapi.IsFollower) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchNamesEvery)

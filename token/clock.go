@@ -5,18 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/protocol/nodeapi"
 )
-
-// ClockChecker is a Checker that knows whether this machine's wall clock can be trusted. *cluster.Node implements
-// it by comparing the clock with those of its peers. With any other Checker, the clock is distrusted for as long as
-// Check returns rescind.Unknown.
-type ClockChecker interface {
-	Checker
-
-	// KnowsTime reports whether the wall clock can currently be trusted. It must not block.
-	KnowsTime() bool
-}
 
 // errClock replaces a rejection that depends on the time while the clock is not trusted. A 401 would make the
 // client discard a token that may be valid.
@@ -35,9 +24,6 @@ func dependsOnTime(err error) bool {
 	return false
 }
 
-// KnowsTime reports whether c trusts this machine's clock; see [ClockChecker]. It returns true if c is nil.
-func KnowsTime(c Checker) bool { return new(nodeapi.Resolve(c)).KnowsTime() }
-
 // PeersChecker is a Checker that measures the clocks of the other nodes that issue tokens for the same issuer.
 // *cluster.Node implements it.
 type PeersChecker interface {
@@ -47,9 +33,6 @@ type PeersChecker interface {
 	// between 0 and rescind.MaxClockSkew. It must not block.
 	ClocksAhead() time.Duration
 }
-
-// ClocksAhead returns c.ClocksAhead() if c is a [PeersChecker], and 0 otherwise.
-func ClocksAhead(c Checker) time.Duration { return new(nodeapi.Resolve(c)).ClocksAhead() }
 
 // refuseByTime checks again a token that failed a time check, because the clock may have jumped. The rejection
 // holds only if the clock is trusted both before and after it is read again. A revoked token is rejected in any

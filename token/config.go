@@ -250,7 +250,7 @@ type TrustedIssuer struct {
 
 	// DPoPNonce requires DPoP proofs to carry a nonce from this cluster (RFC 9449 section 9), so that proofs cannot
 	// be signed far in advance. Each client then has one request rejected about every ten minutes, to get a new
-	// nonce. DPoPNonce requires BoundCheck and a Checker that implements [Digester].
+	// nonce. DPoPNonce requires BoundCheck and a node as the Checker.
 	DPoPNonce bool `json:"dpop-nonce" yaml:"dpop-nonce"`
 
 	// StatusLists are the URLs of the issuer's Token Status Lists (draft-ietf-oauth-status-list). Each must use

@@ -6,6 +6,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // Consumer records the use of one-time tokens. *cluster.Node implements it. Consume returns nil only for the first
@@ -67,8 +68,8 @@ func (v *Verified) asUsed() rescind.Token {
 // consumeByContent consumes t, and no other token with the same jti. Its errors are those of c.
 func (v *Verifier) consumeByContent(ctx context.Context, c Consumer, t *Verified, mode rescind.Mode) error {
 	used := t.asUsed()
-	node := v.node.Revoker
-	if t.narrow == nil || node == nil {
+	node := &v.node
+	if t.narrow == nil || !node.Has(nodeapi.HasRevoke) {
 		return c.Consume(ctx, used, mode)
 	}
 	// If another name refuses t, the Consumer gets the jti, and reports that refusal.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // Reporter tells operators what a Verifier has seen, and why it judges a token as it does. It grants nothing and stores
@@ -15,12 +16,6 @@ type Reporter struct{ v *Verifier }
 
 // Report returns the reporter of v.
 func (v *Verifier) Report() Reporter { return Reporter{v: v} }
-
-// Explainer is a Checker that can explain its verdicts. *cluster.Node implements it.
-type Explainer interface {
-	// Explain returns the result of looking up each claim of a verified token.
-	Explain(rescind.Token) []rescind.Finding
-}
 
 // Explanation describes why Verify accepts or rejects a token. It contains claims of the token, but not the token
 // itself.
@@ -35,7 +30,7 @@ type Explanation struct {
 	Verified *Verified
 
 	// Findings has the result of each revocation lookup, even for an expired token. It is nil if Verified is nil or
-	// the Checker is not an [Explainer].
+	// the Checker lacks a node's method Explain.
 	Findings []Finding
 }
 
@@ -216,8 +211,8 @@ const usualBackdating = 5 * time.Minute
 
 // lookUps asks the Checker about every name under which t can be revoked.
 func (v *Verifier) lookUps(t *Verified) []Finding {
-	explainer := v.node.Explainer
-	if explainer == nil {
+	explainer := &v.node
+	if !explainer.Has(nodeapi.HasExplain) {
 		return nil
 	}
 	var findings []Finding
@@ -233,7 +228,7 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 }
 
 // lookUp returns the findings that an explanation lists for n, which is one of the names of a token.
-func (n name) lookUp(explainer Explainer) (findings []Finding) {
+func (n name) lookUp(explainer nodeapi.Explainer) (findings []Finding) {
 	for _, f := range explainer.Explain(n.Token) {
 		if n.lists(f.Scope) {
 			found := Finding{Finding: f, key: keyOf(n.Token, f)}

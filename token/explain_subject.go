@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // SubjectStatus describes what a node holds against one user. It omits the revocations of single tokens and sessions,
@@ -34,8 +35,8 @@ func (rep Reporter) ExplainSubject(issuer, subject string) (SubjectStatus, error
 	if err := key.Validate(); err != nil {
 		return SubjectStatus{}, err
 	}
-	explainer := rep.v.node.Explainer
-	if explainer == nil {
+	explainer := &rep.v.node
+	if !explainer.Has(nodeapi.HasExplain) {
 		return SubjectStatus{}, errors.New("token: the Checker is not an Explainer")
 	}
 	keys := rep.v.Planner().Names(key)

@@ -11,6 +11,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/duration"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // A request can use these headers to ask for a fresher check than the node and the route require. In lower case,
@@ -24,20 +25,6 @@ const (
 	// known to lag by at most that much.
 	MaxStalenessHeader = "Rescind-Max-Staleness"
 )
-
-// FreshChecker is a Checker that knows how up to date it is. *cluster.Node implements it. With any other Checker, a
-// check that sets Freshness.MaxStaleness or Freshness.Version fails. Both methods must be safe for concurrent use.
-type FreshChecker interface {
-	Checker
-
-	// FreshWithin reports whether the Checker is known to be at most max
-	// behind. It must not block.
-	FreshWithin(max time.Duration) bool
-
-	// WaitFor returns nil once Check reflects all revocations up to version. It must limit both the waiting time
-	// and the number of waiting callers. It returns a *rescind.InvalidError if version is malformed.
-	WaitFor(ctx context.Context, version string) error
-}
 
 // Freshness specifies how up to date the node must be for a check. The zero value uses the node's policy.
 type Freshness struct {
@@ -144,11 +131,10 @@ func (v *Verifier) waitFor(ctx context.Context, version string) error {
 	if v.config.Checker == nil {
 		return nil
 	}
-	c := v.node.Fresh
-	if c == nil {
+	if !v.node.Has(nodeapi.HasFreshness) {
 		return refuse(rescind.ErrBehind, "revocation", "this service can not wait for versions")
 	}
-	err := c.WaitFor(ctx, version)
+	err := v.node.WaitFor(ctx, version)
 	invalid, malformed := errors.AsType[*rescind.InvalidError](err)
 	switch {
 	case err == nil:
@@ -168,17 +154,13 @@ func (v *Verifier) waitFor(ctx context.Context, version string) error {
 // that fresh from the start; see cluster.Node.ExpectMaxStaleness. The middleware and the gRPC interceptors call it. A
 // max of 0 has no effect.
 func (v *Verifier) ExpectMaxStaleness(max time.Duration) {
-	if c := v.node.Expecter; c != nil && max != 0 {
-		c.ExpectMaxStaleness(max)
+	if max != 0 {
+		v.node.ExpectMaxStaleness(max)
 	}
 }
 
 // freshWithin reports whether the Checker lags by at most max. Call it before the lookup, so that the lookup sees a
 // set that is at least as fresh.
 func (v *Verifier) freshWithin(max time.Duration) bool {
-	if max == 0 {
-		return true
-	}
-	c := v.node.Fresh
-	return c != nil && c.FreshWithin(max)
+	return max == 0 || v.node.FreshWithin(max)
 }

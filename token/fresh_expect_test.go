@@ -17,7 +17,7 @@ func (c *expectingChecker) ExpectMaxStaleness(max time.Duration) { c.limits = ap
 
 func TestARouteAnnouncesItsStalenessLimit(t *testing.T) {
 	checker, v := new(expectingChecker), new(Verifier)
-	v.node = nodeapi.Resolve(checker)
+	v.node = *nodeapi.Adapt(checker)
 	Middleware(v)
 	Middleware(v, MaxStaleness(time.Second))
 	if !slices.Equal(checker.limits, []time.Duration{time.Second}) {

@@ -11,7 +11,7 @@ import (
 	"rescind"
 )
 
-// tracker is a FreshChecker that is a second behind. The test sets the result of a wait.
+// tracker is a nodeapi.Fresh that is a second behind. The test sets the result of a wait.
 type tracker struct {
 	verdict, after rescind.Verdict // before and after a wait
 	err            error

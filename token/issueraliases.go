@@ -22,7 +22,7 @@ type issuerName struct {
 	forced  string // the issuer name of forced refreshes; see sessions.go
 
 	// These functions report whether the Checker may hold a record under name, standIn and forced. A check skips the
-	// lookups under a name that has none; see HoldingsChecker.
+	// lookups under a name that has none, if the Checker is a node.
 	mayHold        func() bool
 	mayHoldStandIn func() bool
 	mayHoldForced  func() bool
@@ -44,7 +44,7 @@ func (t *trusted) newIssuerName(name string) issuerName {
 	return n
 }
 
-// mayHoldUnder calls HoldingsChecker.MayHold. If the Checker lacks that method, the returned function always reports
+// mayHoldUnder calls the Checker's MayHold. If the Checker lacks that method, the returned function always reports
 // true.
 func (t *trusted) mayHoldUnder(issuer string) func() bool {
 	if t.holdings == nil {

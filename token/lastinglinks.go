@@ -8,7 +8,6 @@ package token
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -23,7 +22,7 @@ const lastingStep = 30 * time.Second
 
 // dateOf returns the date of the lasting form of a link, or 0 if there is none.
 func (nk NameKeeper) dateOf(key rescind.Key) rescind.Millis {
-	for _, f := range nk.v.node.Holdings.Explain(rescind.Token{Issuer: key.Issuer, Subject: key.ID}) {
+	for _, f := range nk.v.node.Explain(rescind.Token{Issuer: key.Issuer, Subject: key.ID}) {
 		if f.Scope == rescind.ScopeSub && f.Held {
 			return f.Record.IssuedBefore
 		}
@@ -49,11 +48,8 @@ func (nk NameKeeper) nextDate(key rescind.Key) rescind.Millis {
 }
 
 func (nk NameKeeper) storeLasting(ctx context.Context, key rescind.Key, date rescind.Millis) error {
-	if nk.v.node.Suspender == nil {
-		return errors.New("the node takes no suspensions")
-	}
 	s := rescind.Suspension{Issuer: key.Issuer, Subject: key.ID, Until: date.Time()}
-	_, err := nk.v.node.Suspender.Suspend(rescind.AsAdministrator(ctx), s, rescind.AckLocal)
+	_, err := nk.v.node.Suspend(rescind.AsAdministrator(ctx), s, rescind.AckLocal)
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // FollowingChecker is a LifetimeChecker that gets its lifetimes from another node, so they can change at run time.
@@ -18,10 +19,10 @@ type FollowingChecker interface {
 
 // maxLifetime returns the longest lifetime of a token that the verifier accepts now.
 func (v *Verifier) maxLifetime() time.Duration {
-	if v.node.Following == nil {
+	if !v.node.Has(nodeapi.IsFollower) {
 		return v.config.MaxLifetime
 	}
-	return min(v.config.MaxLifetime, v.node.Following.MaxLifetime())
+	return min(v.config.MaxLifetime, v.node.MaxLifetime())
 }
 
 // StatedLifetime returns VerifierConfig.MaxLifetime, or a follower's current limit if that is shorter. The revocation of
@@ -32,23 +33,12 @@ func (v *Verifier) StatedLifetime() time.Duration { return min(v.statedLifetime,
 // also the longest time that a revocation can last.
 func (v *Verifier) clusterLifetime() time.Duration {
 	switch n := &v.node; {
-	case n.Retainer != nil: // After a lifetime is lowered, the retention still covers the earlier one.
-		return n.Retainer.Retention()
-	case n.Following != nil:
-		return n.Following.ClusterLifetime()
-	case n.Lifetime != nil:
-		return n.MaxLifetime()
+	case n.Has(nodeapi.HasRetention): // After a lifetime is lowered, the retention still covers the earlier one.
+		return n.Retention()
+	case n.Has(nodeapi.HasLifetime):
+		return n.ClusterLifetime()
 	}
 	return v.config.MaxLifetime
-}
-
-// lifetimeAt returns the list's limit for a token that was issued before its lifetime was raised, and otherwise
-// rescind.MaxLifetimeLimit.
-func (v *Verifier) lifetimeAt(iat rescind.Millis) time.Duration {
-	if v.node.Raises == nil {
-		return rescind.MaxLifetimeLimit
-	}
-	return v.node.Raises.LifetimeAt(iat)
 }
 
 // expiry returns when a expires under r. A token without exp expires after r.withoutExp, or else after the maximum
@@ -60,9 +50,9 @@ func (v *Verifier) expiry(a *signedToken, r verifyOptions) rescind.Millis {
 	case a.claims.exp != 0:
 		return a.claims.exp
 	case r.withoutExp > 0:
-		return a.claims.iat.Add(min(r.withoutExp, v.maxLifetime(), v.lifetimeAt(a.claims.iat)))
+		return a.claims.iat.Add(min(r.withoutExp, v.maxLifetime(), v.node.LifetimeAt(a.claims.iat)))
 	}
-	return a.claims.iat.Add(min(v.maxLifetime(), v.lifetimeAt(a.claims.iat)))
+	return a.claims.iat.Add(min(v.maxLifetime(), v.node.LifetimeAt(a.claims.iat)))
 }
 
 // checkLifetime refuses a token that could outlive its own revocation.
@@ -85,7 +75,7 @@ func (v *Verifier) checkLifetime(a *signedToken, r verifyOptions, now rescind.Mi
 	case c.exp.Add(a.refreshWindow()) > v.horizon(a, now, r):
 		return refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
 			"the time from issue to exp, plus any refresh-window, must fit within tokens.max-lifetime")
-	case c.iat != 0 && c.exp != 0 && !r.toRevoke && lastUse(a, r, now) > c.iat.Add(v.lifetimeAt(c.iat)):
+	case c.iat != 0 && c.exp != 0 && !r.toRevoke && lastUse(a, r, now) > c.iat.Add(v.node.LifetimeAt(c.iat)):
 		return errLongerThanFormerLifetime
 	}
 	return nil
@@ -124,9 +114,9 @@ func (v *Verifier) latestIssue(now rescind.Millis, r verifyOptions) rescind.Mill
 // because another node may accept a token that this node refuses.
 func (v *Verifier) horizon(a *signedToken, now rescind.Millis, r verifyOptions) rescind.Millis {
 	iat, lifetime := a.claims.iat, v.maxLifetime()
-	if window := a.refreshWindow(); window > a.issuer.own.RefreshWindow && v.node.Following != nil {
+	if window := a.refreshWindow(); window > a.issuer.own.RefreshWindow && v.node.Has(nodeapi.IsFollower) {
 		// A follower's own lifetime does not allow for a refresh window that it has inherited, so add that window.
-		lifetime = min(lifetime+window, v.node.Following.ClusterLifetime())
+		lifetime = min(lifetime+window, v.node.ClusterLifetime())
 	}
 
 	switch {

@@ -118,7 +118,7 @@ func (c *logoutContext) watchToken(w *logoutWatch) {
 			w.cancel(cause)
 		}
 	}
-	watcher := c.token.verifier.node.WatcherOrPoller()
+	watcher := c.token.verifier.node.Watcher()
 	context.AfterFunc(w.watching, c.token.openStreams(watcher, end, watchList))
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/token/internal/names"
 )
@@ -83,7 +84,7 @@ func (c *comparison) linkedHandles() map[string][]string {
 
 // expiryOf returns when the record with key, whose scope is jti, expires. The result is 0 if it has expired.
 func (nk NameKeeper) expiryOf(key rescind.Key) rescind.Millis {
-	found := nk.v.node.Holdings.Explain(rescind.Token{Issuer: key.Issuer, ID: key.ID})[0]
+	found := nk.v.node.Explain(rescind.Token{Issuer: key.Issuer, ID: key.ID})[0]
 	if !found.Held || found.Record.ExpiresAt < rescind.MillisOf(nk.v.config.Now()) {
 		return 0
 	}
@@ -96,7 +97,7 @@ func (nk NameKeeper) isLinked(handles []string, bits uint32) bool {
 
 // keepsLinks reports whether this node stores links. A node whose own settings are in doubt must not.
 func (nk NameKeeper) keepsLinks() bool {
-	return nk.v.naming.isRequired.Load() && !nk.v.naming.isPending.Load() && nk.v.node.Following == nil
+	return nk.v.naming.isRequired.Load() && !nk.v.naming.isPending.Load() && !nk.v.node.Has(nodeapi.IsFollower)
 }
 
 // linksFor returns the link that must precede r, a revocation of t, if all tokens of t have been ended before. The

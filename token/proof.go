@@ -20,6 +20,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/secret"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
@@ -172,11 +173,10 @@ func sameResource(raw string, asked *url.URL) bool {
 
 // useProof consumes a proof in the cluster, so that it cannot be replayed for as long as its iat is acceptable.
 func (v *Verifier) useProof(ctx context.Context, issuer string, p proof) error {
-	once := v.node.Consumer
-	if once == nil {
+	if !v.node.Has(nodeapi.HasConsume) {
 		return fmt.Errorf("token: DPoP replay protection needs a Checker that implements Consumer")
 	}
-	err := once.Consume(ctx, rescind.Token{
+	err := v.node.Consume(ctx, rescind.Token{
 		Issuer:    issuer,
 		ID:        names.ProofID(p.key, p.ID),
 		IssuedAt:  p.issued,
@@ -191,12 +191,6 @@ func (v *Verifier) useProof(ctx context.Context, issuer string, p proof) error {
 	return err
 }
 
-// Digester is a Checker that computes the keyed digest of a Key. All nodes of a cluster compute the same digest,
-// and outsiders cannot compute it. *cluster.Node implements it.
-type Digester interface {
-	Digest(rescind.Key) rescind.Digest
-}
-
 // noncePeriod is how often the nonce changes. The previous and the next nonce are accepted too, because clocks differ.
 const noncePeriod = 5 * time.Minute
 
@@ -204,7 +198,7 @@ const noncePeriod = 5 * time.Minute
 // so every node accepts those of the other nodes without storing any.
 func (v *Verifier) checkNonce(p proof) error {
 	nonce := func(at time.Time) string {
-		digest := v.node.Digester.Digest(rescind.Key{
+		digest := v.node.Digest(rescind.Key{
 			Scope: rescind.ScopeJTI, Issuer: "urn:rescind:dpop-nonce",
 			ID: fmt.Sprint(p.key, " ", at.Truncate(noncePeriod).Unix()),
 		})

@@ -20,7 +20,7 @@ func (digesting) Digest(k rescind.Key) rescind.Digest {
 func TestNonceIsForOneKeyAndAWhile(t *testing.T) {
 	after := func(d time.Duration) *Verifier {
 		now := func() time.Time { return epoch.Add(d) }
-		return &Verifier{config: VerifierConfig{Now: now}, node: nodeapi.Resolve(digesting{})}
+		return &Verifier{config: VerifierConfig{Now: now}, node: *nodeapi.Adapt(digesting{})}
 	}
 	asked, ok := errors.AsType[*NonceError](after(0).checkNonce(proof{key: "a"}))
 	if !ok {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/tokens/issuernames"
 	"rescind/token/internal/names"
@@ -55,7 +56,7 @@ type naming struct {
 // RequireNames makes the verifier refuse the issuers that would revive a stored revocation. It then accepts no token
 // before CheckNames has passed, and SetIssuers fails for such issuers.
 func (nk NameKeeper) RequireNames(rules issuernames.Rules) {
-	if nk.v.node.Holdings == nil {
+	if !nk.v.node.Has(nodeapi.HasHoldings) {
 		return
 	}
 	nk.v.naming.rules = rules
@@ -136,7 +137,7 @@ type comparison struct {
 }
 
 func (nk NameKeeper) newComparison(trust *trust) *comparison {
-	c := &comparison{NameKeeper: nk, trust: trust, held: nk.v.node.Holdings.Holdings()}
+	c := &comparison{NameKeeper: nk, trust: trust, held: nk.v.node.Holdings()}
 	c.past = func() issuernames.Past { return issuernames.Past{} }
 	if recall := nk.v.naming.rules.Recall; recall != nil {
 		c.past = sync.OnceValue(recall)
@@ -165,7 +166,7 @@ func (n issuerName) withCompanions() []string {
 	return all
 }
 
-func (c *comparison) bits(issuer string) uint32 { return bitsOf(c.v.node.Holdings, issuer) }
+func (c *comparison) bits(issuer string) uint32 { return bitsOf(&c.v.node, issuer) }
 
 // run returns the first reason to refuse the issuers.
 func (c *comparison) run() error {
@@ -434,7 +435,7 @@ func (c *comparison) outlastsLogouts(end rescind.Record, bits uint32) bool {
 
 // settle stores what a permitted change needs. A follower leaves that to its parent, and so does a helper.
 func (c *comparison) settle() error {
-	if c.v.naming.rules.OnlyReads || c.v.node.Following != nil {
+	if c.v.naming.rules.OnlyReads || c.v.node.Has(nodeapi.IsFollower) {
 		return nil
 	}
 
@@ -462,9 +463,6 @@ func (c *comparison) settle() error {
 
 // storeOwn stores a record of the verifier's own, even in a full list.
 func (nk NameKeeper) storeOwn(ctx context.Context, r rescind.Revocation) error {
-	if nk.v.node.Revoker == nil {
-		return errors.New("the node takes no revocations")
-	}
-	_, err := nk.v.node.Revoker.Revoke(rescind.AsAdministrator(ctx), r, rescind.AckLocal)
+	_, err := nk.v.node.Revoke(rescind.AsAdministrator(ctx), r, rescind.AckLocal)
 	return err
 }

@@ -8,18 +8,10 @@ import (
 	"rescind/internal/protocol/nodeapi"
 )
 
-// SuspensionChecker is a Checker that can distinguish a suspension from a revocation. *cluster.Node and
-// *follower.Node implement it. With such a Checker, the error for a token of a suspended subject matches
-// ErrSuspended and rescind.ErrSuspended as well as ErrRevoked.
-type SuspensionChecker interface {
-	// SuspendedUntil returns when the suspension of a subject ends. ok is false if the subject is not suspended.
-	SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
-}
-
 var errSuspended = refuse(problem.ErrSubjectSuspended, "revocation", "the token's subject is suspended")
 
 // suspended reports whether checker knows the token's subject to be suspended, under any of its names.
-func (v *Verified) suspended(checker *nodeapi.Abilities) bool {
+func (v *Verified) suspended(checker *nodeapi.Adapter) bool {
 	if _, ok := checker.SuspendedUntil(v.Token.Issuer, v.Token.Subject); ok {
 		return true
 	}
@@ -32,7 +24,7 @@ func (v *Verified) suspended(checker *nodeapi.Abilities) bool {
 }
 
 // revokedError returns the error for the token, which checker has refused.
-func (v *Verified) revokedError(checker *nodeapi.Abilities) error {
+func (v *Verified) revokedError(checker *nodeapi.Adapter) error {
 	if v.suspended(checker) {
 		return errSuspended
 	}
@@ -40,7 +32,7 @@ func (v *Verified) revokedError(checker *nodeapi.Abilities) error {
 }
 
 // suspendedUntil returns the end of the suspension that f has found, or the zero time.
-func (f Finding) suspendedUntil(checker *nodeapi.Abilities) time.Time {
+func (f Finding) suspendedUntil(checker *nodeapi.Adapter) time.Time {
 	if f.Scope != rescind.ScopeSub {
 		return time.Time{}
 	}

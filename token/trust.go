@@ -37,9 +37,9 @@ type trusted struct {
 
 	seen *seen // which claims the issuer's tokens have had; it survives SetIssuers
 
-	issuerNames []issuerName    // Issuer, and then each alias that is not a prefix
-	ownMarkers  []marker        // the markers of revocations under Issuer
-	holdings    HoldingsChecker // the verifier's Checker if it is one, or nil
+	issuerNames []issuerName   // Issuer, and then each alias that is not a prefix
+	ownMarkers  []marker       // the markers of revocations under Issuer
+	holdings    nodeapi.Holder // the verifier's Checker if it is one, or nil
 
 	coveredNames coveredNames
 
@@ -50,7 +50,7 @@ type trusted struct {
 }
 
 // newTrusted validates c and loads its keys. old is the previous issuer with the same name, or nil.
-func newTrusted(c TrustedIssuer, v *VerifierConfig, node *nodeapi.Abilities, old *trusted) (*trusted, error) {
+func newTrusted(c TrustedIssuer, v *VerifierConfig, node *nodeapi.Adapter, old *trusted) (*trusted, error) {
 	c, err := c.WithPreset()
 	if err != nil {
 		return nil, fmt.Errorf("preset: %w", err)
@@ -58,10 +58,10 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, node *nodeapi.Abilities, old
 	if err := cmp.Or(c.validate(), c.validateClaimSettings(v.MaxLifetime)); err != nil {
 		return nil, err
 	}
-	if c.SenderConstrained == BoundCheck && node.Consumer == nil {
+	if c.SenderConstrained == BoundCheck && !node.Has(nodeapi.HasConsume) {
 		return nil, errors.New("sender-constrained: check needs a Checker that implements Consumer, such as a node")
 	}
-	if c.DPoPNonce && (node.Digester == nil || c.SenderConstrained != BoundCheck) {
+	if c.DPoPNonce && (!node.Has(nodeapi.HasDigest) || c.SenderConstrained != BoundCheck) {
 		return nil, errors.New("dpop-nonce needs sender-constrained: check, and a node as the Checker")
 	}
 	c = c.owned()
@@ -71,7 +71,9 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, node *nodeapi.Abilities, old
 	}
 	t := &trusted{TrustedIssuer: c, name: unique.Make(c.Issuer), allowed: allowed, types: c.accessTypes()}
 	t.Issuer = t.name.Value()
-	t.holdings = node.Holdings
+	if node.Has(nodeapi.HasHoldings) {
+		t.holdings = node
+	}
 	t.issuerNames, t.ownMarkers = t.listIssuerNames(), t.markers(t.Issuer)
 	if t.seen = new(seen); old != nil && old.readsClaimsLike(c) {
 		t.seen = old.seen

@@ -18,10 +18,10 @@ import (
 )
 
 // withDefaults returns c with its defaults filled in, or an error if c is invalid.
-func (c VerifierConfig) withDefaults(node *nodeapi.Abilities) (VerifierConfig, error) {
+func (c VerifierConfig) withDefaults(node *nodeapi.Adapter) (VerifierConfig, error) {
 	setDefault(&c.Leeway, DefaultLeeway)
 	c.Leeway = max(c.Leeway, 0)
-	following := node.Following != nil
+	following := node.Has(nodeapi.IsFollower)
 	if following {
 		setDefault(&c.MaxLifetime, rescind.MaxLifetimeLimit) // Verifier.maxLifetime applies the Checker's limit
 	}

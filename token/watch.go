@@ -53,7 +53,7 @@ func EndWithToken(w Watcher) Option {
 //
 // Unless ctx ended first, [context.Cause] returns an [*Error], such as one that matches ErrRevoked or ErrExpired. If
 // the node cannot decide, the error matches ErrStale or ErrNotReady, and the token may still be valid. That includes a
-// w that is a [ClockChecker] and distrusts the clock when the token expires, and an [AliveWatcher] that has stopped.
+// w that is a node and distrusts the clock when the token expires, and an [AliveWatcher] that has stopped.
 func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	release := v.openStreams(w, cancel, watchAll)
@@ -148,7 +148,7 @@ func (s *stream) open(v *Verified) {
 // watchNames watches every name under which s.token can be revoked, in place of the names watched so far.
 func (s *stream) watchNames() {
 	v, w := s.token, s.watcher
-	revoked := func() { s.end(v.revokedError(new(nodeapi.Resolve(w)))) }
+	revoked := func() { s.end(v.revokedError(nodeapi.Adapt(w))) }
 	var checker Checker
 	if v.narrow != nil {
 		checker = v.verifier.config.Checker
@@ -283,7 +283,7 @@ func (v *Verified) timeLeft() time.Duration {
 // expiredBy returns the error for a token whose expiry timer has fired: errExpired, or errClock if w distrusts the
 // clock.
 func expiredBy(w Watcher) error {
-	if c, ok := w.(Checker); ok && !KnowsTime(c) {
+	if c, ok := w.(Checker); ok && !nodeapi.Adapt(c).KnowsTime() {
 		return errClock
 	}
 	return errExpired

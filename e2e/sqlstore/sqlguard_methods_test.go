@@ -349,7 +349,8 @@ func testClose(t *testing.T, p pair) {
 }
 
 func testHost(t *testing.T, p pair) {
-	if got, want := p.at.Host().Logouts.Node, p.at.Node(); got != want {
+	// The Watcher of an adapted member is that member itself.
+	if got, want := any(p.at.Host().Logouts.Node.Watcher()), any(p.at.Node()); got != want {
 		t.Errorf("the host logs out at %v, want the guard's node %v", got, want)
 	}
 }

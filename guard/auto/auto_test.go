@@ -21,6 +21,7 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/internal/network/embedded"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
 	"rescind/internal/wiring/startup"
@@ -237,7 +238,7 @@ func testAlone(t *testing.T, via entrance) {
 		if r.hasLogged("alone") || !r.node.Status().InMemory {
 			t.Error("the replica warns, or is not in memory")
 		}
-		if got := token.Remembers(r.node); got != app.Lifetime {
+		if got := nodeapi.Adapt(r.node).MaxLifetime(); got != app.Lifetime {
 			t.Errorf("the maximum token lifetime is %v", got)
 		}
 

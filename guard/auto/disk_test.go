@@ -66,7 +66,7 @@ func showUser(g *guard.Guard) http.HandlerFunc {
 
 func TestRealNodesLackNoAbility(t *testing.T) {
 	for _, node := range []guard.Node{new(cluster.Node), new(follower.Node), new(rescindtest.Node)} {
-		if missing := new(nodeapi.Resolve(node)).Missing(); missing != nil {
+		if missing := nodeapi.Adapt(node).Missing(); missing != nil {
 			t.Errorf("%T lacks %v", node, missing)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/guard"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/testing/fixtures"
-	"rescind/token"
 )
 
 func (r *running) reports(kind cluster.ReasonKind) bool {
@@ -47,7 +47,7 @@ func (r *running) endLongTokens(t *testing.T) (expectEnded func(*running)) {
 		for user, raw := range ended {
 			at.expect(t, raw, rescind.ErrRevoked)
 			var until rescind.Millis
-			for _, f := range at.node.(token.Explainer).Explain(rescind.Token{Issuer: "app", Subject: user, Session: user}) {
+			for _, f := range at.node.(nodeapi.Explainer).Explain(rescind.Token{Issuer: "app", Subject: user, Session: user}) {
 				until = max(until, f.Record.ExpiresAt)
 			}
 			if until.Time().Before(expiry) {

@@ -90,8 +90,7 @@ func (m *Manager) displace(ctx context.Context, rows []sessionstore.Row, reason 
 // lacksCapacityFor reports whether the list is full, although ending an open row needs a record. The login fails
 // in that case, so it must not close the row of a session that still works.
 func (m *Manager) lacksCapacityFor(rows []sessionstore.Row) bool {
-	node := m.host.Logouts.Abilities.Capacity
-	if node == nil || node.FreeCapacity() > 0 {
+	if m.host.Logouts.Node.FreeCapacity() > 0 {
 		return false
 	}
 	needsRecord := func(row sessionstore.Row) bool { return isOpen(row) && !isLongPast(row.AccessUntil) }

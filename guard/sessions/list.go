@@ -111,7 +111,7 @@ func (m *Manager) askList(row sessionstore.Row) (err error) {
 			err = cmp.Or(err, token.VerdictError(verdict))
 			continue
 		}
-		if _, isSuspended := m.host.Logouts.Abilities.SuspendedUntil(issuer, row.User); isSuspended {
+		if _, isSuspended := m.host.Logouts.Node.SuspendedUntil(issuer, row.User); isSuspended {
 			return errSuspended
 		}
 		return token.VerdictError(verdict)

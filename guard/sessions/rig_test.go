@@ -14,6 +14,7 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/sessions"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/storage/sessionstore"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -158,7 +159,7 @@ func (a app) rows() []sessionstore.Row {
 // recordOf returns the list's record for a session, or the zero record.
 func (a app) recordOf(tokens sessions.Tokens) rescind.Record {
 	lookup := rescind.Token{Issuer: guard.DefaultIssuer, Session: tokens.SessionID}
-	for _, finding := range a.node.(token.Explainer).Explain(lookup) {
+	for _, finding := range a.node.(nodeapi.Explainer).Explain(lookup) {
 		if finding.Scope == rescind.ScopeSID {
 			return finding.Record
 		}

@@ -74,7 +74,7 @@ func (m *Manager) sweep(ctx context.Context, cursor string) (next string, delete
 // delete the application's sessions.
 func (m *Manager) isSpent(row sessionstore.Row) bool {
 	switch {
-	case !m.host.Logouts.Abilities.KnowsTime(), !isLongPast(row.AccessUntil):
+	case !m.host.Logouts.Node.KnowsTime(), !isLongPast(row.AccessUntil):
 		return false
 	case row.IsClosed(), isLongPast(row.ExpiresAt):
 		return true

@@ -32,8 +32,8 @@ func (s *Service) audit(
 		s.Log.LogAttrs(ctx, slog.LevelWarn, refused, attrs...)
 		return
 	}
-	if d := s.Abilities.Digester; d != nil && what.Key == what.Announced {
-		receipt.Digest = d.Digest(what.Announced)
+	if s.Node.Has(nodeapi.HasDigest) && what.Key == what.Announced {
+		receipt.Digest = s.Node.Digest(what.Announced)
 	}
 	attrs = append(attrs,
 		slog.String("digest", receipt.Digest.String()),

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // One replica answers at once, and the logout waits in vain for another.
@@ -17,7 +18,7 @@ func TestAuditLineSaysHowLongALogoutTook(t *testing.T) {
 		receipt := rescind.Receipt{Acknowledged: []rescind.NodeAck{{Node: "a", After: time.Millisecond}}}
 		for _, result := range []error{nil, rescind.ErrUnconfirmed, rescind.ErrUnavailable} {
 			var log strings.Builder
-			s := &Service{AckTimeout: time.Second, Log: slog.New(slog.NewTextHandler(&log, nil))}
+			s := &Service{Node: nodeapi.Adapt(nil), AckTimeout: time.Second, Log: slog.New(slog.NewTextHandler(&log, nil))}
 			what := Target{Revocation: session("a")}
 			s.Run(t.Context(), what, Sender{}, Wait{}, func(context.Context) (rescind.Receipt, error) {
 				time.Sleep(410 * time.Millisecond)

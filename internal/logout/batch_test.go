@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/rules"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // purposeRecorder is a node that notes the purpose of each revocation.
@@ -22,7 +23,7 @@ func (r *purposeRecorder) Revoke(_ context.Context, rev rescind.Revocation, _ re
 func TestOnlyAnImportSkipsTheWaitOfALogout(t *testing.T) {
 	t.Parallel()
 	node := new(purposeRecorder)
-	s := &Service{Node: node, Log: slog.New(slog.DiscardHandler), AckTimeout: time.Minute}
+	s := &Service{Node: nodeapi.Adapt(node), Log: slog.New(slog.DiscardHandler), AckTimeout: time.Minute}
 	batch := s.NewBatch()
 	req := Target{
 		Revocation: rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: "iss", ID: "session"}},

@@ -80,7 +80,7 @@ func (s *Service) needsNames(what Target, from Sender) bool {
 
 // endOf returns when the suspension of a user under issuer ends, or the zero time if there is none.
 func (s *Service) endOf(issuer, user string) time.Time {
-	if end, isSuspended := s.Abilities.SuspendedUntil(issuer, user); isSuspended {
+	if end, isSuspended := s.Node.SuspendedUntil(issuer, user); isSuspended {
 		return end
 	}
 	return time.Time{}

@@ -24,7 +24,7 @@ func TestARequestAppliesUnderItsOtherNames(t *testing.T) {
 		own := rescind.Key{Scope: rescind.ScopeSub, Issuer: "shop", ID: "ada"}
 		alias := rescind.Key{Scope: rescind.ScopeSub, Issuer: "app", ID: "ada"}
 		list := rescindtest.NewNode(time.Now)
-		s := &Service{Node: list, Abilities: nodeapi.Resolve(list), Log: slog.New(slog.DiscardHandler), AckTimeout: time.Hour}
+		s := &Service{Node: nodeapi.Adapt(list), Log: slog.New(slog.DiscardHandler), AckTimeout: time.Hour}
 		s.Names = func(rescind.Key) []rescind.Key { return []rescind.Key{own, alias} }
 
 		for i, step := range []struct {

@@ -52,7 +52,7 @@ func TestARevocationWarnsOfARivalThatItMisses(t *testing.T) {
 // A program can build such a service through revoke.Revoker.
 func TestAServiceWithoutAVerifierKnowsNoOtherName(t *testing.T) {
 	list := rescindtest.NewNode(time.Now)
-	s := &Service{Node: list, Abilities: nodeapi.Resolve(list), Log: slog.New(slog.DiscardHandler), AckTimeout: time.Hour}
+	s := &Service{Node: nodeapi.Adapt(list), Log: slog.New(slog.DiscardHandler), AckTimeout: time.Hour}
 	req := about("app", Suspend)
 	s.FileByToken(&req, nil)
 	if out, err := s.Revoke(t.Context(), req, administrator, Wait{}); err != nil || len(out.Warnings) > 0 {

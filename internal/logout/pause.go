@@ -27,43 +27,34 @@ var (
 // Abandoned returns an error if the process was just frozen and the caller of an HTTP request has hung up. ctx is the
 // context of that request, whose body must have been read. Abandoned waits briefly, but only after a pause.
 func (s *Service) Abandoned(ctx context.Context) error {
-	if node := s.Abilities.Pauses; node != nil {
-		if _, _, paused := node.RecentPause(); paused && !retry.Pause(ctx, hangUpWait) {
-			return errAbandoned
-		}
+	if _, _, paused := s.Node.RecentPause(); paused && !retry.Pause(ctx, hangUpWait) {
+		return errAbandoned
 	}
 	return nil
 }
 
 // AwaitCatchUp returns nil unless the process was just frozen and the node still lacks what happened meanwhile.
 func (s *Service) AwaitCatchUp(ctx context.Context) error {
-	node := s.Abilities.Pauses
-	if node == nil {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
-	for {
-		if _, ended, paused := node.RecentPause(); !paused || node.FreshWithin(ended) {
-			return nil
-		}
+	for !s.Node.HasCaughtUp() {
 		if !retry.Pause(ctx, catchUpPoll) {
 			return errJustWoken
 		}
 	}
+	return nil
 }
 
 // allowForPause adjusts the targets of one request, whose caller hung up while this process was frozen. A logout then
 // ends only the tokens from before the pause, and is reported as failed. A suspension or reinstatement has no effect,
 // and allowForPause returns an error for it. All targets must have the same action.
 func (s *Service) allowForPause(ctx context.Context, from Sender, all ...*Target) error {
-	node := s.Abilities.Pauses
 	isDecision := all[0].Action != Revoke
 	datedBySender := from.Origin.Issuer != "" && !isDecision && from.Protocol != GlobalRevocation
-	if node == nil || from.Remote == "" || datedBySender {
+	if from.Remote == "" || datedBySender {
 		return nil
 	}
-	began, ended, paused := node.RecentPause()
+	began, ended, paused := s.Node.RecentPause()
 	if !paused {
 		return nil
 	}

@@ -11,7 +11,6 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
-	"rescind/internal/base/rules"
 )
 
 const (
@@ -67,7 +66,7 @@ func (s *Service) Charge(user string, main rescind.Revocation, before ...rescind
 	if s.Quota == nil || user == "" || main.Scope == rescind.ScopeSub || s.inEffect([]rescind.Revocation{main}) {
 		return nil
 	}
-	free := s.freeCapacity()
+	free := s.Node.FreeCapacity()
 	now := time.Now()
 	until := cmp.Or(main.ExpiresAt, now.Add(s.Quota.Lifetime)).Add(rescind.RetentionMargin)
 	// A full node refuses the record itself, with an error that names the real cause.
@@ -80,19 +79,12 @@ func (s *Service) Charge(user string, main rescind.Revocation, before ...rescind
 // ChargeAnonymous counts a record that no known user has caused towards q, which all such records share. The record
 // must have an expiry. If q is spent, ChargeAnonymous returns an error with the status 503.
 func (s *Service) ChargeAnonymous(q *Quota, r rescind.Revocation) error {
-	limit := min(s.freeCapacity()/userShare, maxAnonymous)
+	limit := min(s.Node.FreeCapacity()/userShare, maxAnonymous)
 	until := rescind.MillisOf(r.ExpiresAt.Add(rescind.RetentionMargin))
 	if !q.take("", 1, limit-1, until, rescind.MillisOf(time.Now())) {
 		return errAnonymousQuota
 	}
 	return nil
-}
-
-func (s *Service) freeCapacity() int {
-	if node := s.Abilities.Capacity; node != nil {
-		return node.FreeCapacity()
-	}
-	return rules.DefaultMaxRevocations
 }
 
 // take counts the records, unless the user already has more than limit.

@@ -34,7 +34,7 @@ func (n *choosyNode) Revoke(ctx context.Context, r rescind.Revocation, ack resci
 func serviceFailing(id string, err error) (*logout.Service, *choosyNode) {
 	node := &choosyNode{rescindtest.NewNode(time.Now), id, err}
 	return &logout.Service{
-		Node: node, Abilities: nodeapi.Resolve(node), Log: slog.New(slog.DiscardHandler), AckTimeout: time.Hour,
+		Node: nodeapi.Adapt(node), Log: slog.New(slog.DiscardHandler), AckTimeout: time.Hour,
 	}, node
 }
 

@@ -91,10 +91,17 @@ func (s *Service) store(ctx context.Context, what Target, from Sender, wait Wait
 	defer cancel()
 	began := time.Now()
 	main, before := what.recordsFor(wait.purpose)
+
+	// These are the steps of nodeapi.Store, with one more rule: see Sender.ByToken.
 	var receipt rescind.Receipt
-	err := nodeapi.StoreBefore(ctx, s.Node, before)
-	if mustSpareToken := err != nil && from.ByToken && !s.inEffect(before); !mustSpareToken {
-		receipt, err = nodeapi.StoreMain(ctx, s.Node, wait.Ack, main, err)
+	var err error
+	failure := nodeapi.StoreBefore(ctx, s.Node, before)
+	mustSpareToken := failure != nil && from.ByToken && !s.inEffect(before)
+	if !mustSpareToken && !isInvalid(failure) {
+		receipt, err = s.Node.Revoke(ctx, main, wait.Ack)
+	}
+	if failure != nil {
+		receipt, err = rescind.Receipt{}, failure
 	}
 
 	out, err := s.report(ctx, what, from, began, receipt, err)
@@ -149,7 +156,7 @@ func (s *Service) expiryToCheck(what Target) time.Time {
 	if s.verifier != nil {
 		needed = max(needed, s.verifier.StatedLifetime())
 	}
-	if s.Abilities.Lifetime != nil && needed <= s.Abilities.MaxLifetime() {
+	if s.Node.Has(nodeapi.HasLifetime) && needed <= s.Node.MaxLifetime() {
 		return time.Time{}
 	}
 	return cmp.Or(what.ExpiresAt, time.Now().Add(needed))
@@ -214,13 +221,12 @@ func (s *Service) detach(ctx context.Context, wait Wait) (context.Context, conte
 // inEffect reports whether the node holds all the revocations in memory. If the node holds them although the call to
 // store them has failed, it will still deliver them to the members.
 func (s *Service) inEffect(revs []rescind.Revocation) bool {
-	node := s.Abilities.Explainer
-	return node != nil && !slices.ContainsFunc(revs, func(r rescind.Revocation) bool {
+	return !slices.ContainsFunc(revs, func(r rescind.Revocation) bool {
 		named := rescind.Token{Issuer: r.Issuer, ID: r.ID, Session: r.ID, Subject: r.ID}
 		if !r.IssuedBefore.IsZero() {
 			named.IssuedAt = rescind.MillisOf(r.IssuedBefore)
 		}
-		return !slices.ContainsFunc(node.Explain(named), func(f rescind.Finding) bool {
+		return !slices.ContainsFunc(s.Node.Explain(named), func(f rescind.Finding) bool {
 			return f.Scope == r.Scope && f.Covers
 		})
 	})

@@ -13,6 +13,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // node gives the answers that the test has set, and records the requests.
@@ -66,7 +67,7 @@ func TestRevoke(t *testing.T) {
 		} {
 			var log bytes.Buffer
 			n, told := &node{fails: c.fails}, 0
-			s := &Service{Node: n, AckTimeout: 2 * time.Second, Log: slog.New(slog.NewTextHandler(&log, nil)),
+			s := &Service{Node: nodeapi.Adapt(n), AckTimeout: 2 * time.Second, Log: slog.New(slog.NewTextHandler(&log, nil)),
 				Announce: func(_ rescind.Revocation, _ rescind.Receipt, from Origin) {
 					if told++; from.Txn != "t" {
 						t.Errorf("%s: the origin is %+v", name, from)
@@ -121,7 +122,7 @@ func TestMessageCountsAsUsedOnceItsLogoutIsConfirmed(t *testing.T) {
 		"the mark fails":      {map[string]error{"used": rescind.ErrPending}, "first second used", 200},
 	} {
 		n := &node{fails: c.fails}
-		s := &Service{Node: n, AckTimeout: time.Minute, Log: slog.New(slog.DiscardHandler)}
+		s := &Service{Node: nodeapi.Adapt(n), AckTimeout: time.Minute, Log: slog.New(slog.DiscardHandler)}
 		m := Message{Revocations: []rescind.Revocation{session("first"), session("second")}, Used: session("used")}
 		_, err := s.RevokeMessage(t.Context(), m, Sender{Protocol: BackChannel})
 		if asked, status := strings.Join(n.asked, " "), problem.Of(err).Status; asked != c.asked || status != c.status {
@@ -140,7 +141,7 @@ func (n *uncounted) Revoke(context.Context, rescind.Revocation, rescind.Ack) (re
 
 func TestUnconfirmedFirstStepDoesNotEndALogout(t *testing.T) {
 	n := new(uncounted)
-	s := &Service{Node: n, Log: slog.New(slog.DiscardHandler)}
+	s := &Service{Node: nodeapi.Adapt(n), Log: slog.New(slog.DiscardHandler)}
 	out, err := s.Revoke(t.Context(), Target{Before: make([]rescind.Revocation, 1)}, Sender{Protocol: Session}, Wait{})
 	if err != nil || out.Confirmed || n.revoked != 2 {
 		t.Errorf("%d of 2 are revoked: %+v, %v", n.revoked, out, err)
@@ -149,7 +150,8 @@ func TestUnconfirmedFirstStepDoesNotEndALogout(t *testing.T) {
 
 func TestOnlyAFutureExpiryIsBlamedOnTheLifetime(t *testing.T) {
 	refusal := &rescind.InvalidError{Field: "expires_at", Problem: "is refused"}
-	s := &Service{Node: &node{fails: map[string]error{"a": refusal}}, Log: slog.New(slog.DiscardHandler)}
+	n := &node{fails: map[string]error{"a": refusal}}
+	s := &Service{Node: nodeapi.Adapt(n), Log: slog.New(slog.DiscardHandler)}
 	for _, fromNow := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		req := Target{Revocation: session("a"), TokenLasts: time.Second}
 		req.ExpiresAt = time.Now().Add(fromNow)

@@ -16,10 +16,10 @@ func TestSupersededDecisionIsNotAnnounced(t *testing.T) {
 	for _, warnings := range [][]string{nil, {nodeapi.Superseded}} {
 		announced := false
 		s := &Service{
-			Node: warningNode{warnings: warnings}, Log: slog.New(slog.DiscardHandler), AckTimeout: time.Hour,
+			Node: nodeapi.Adapt(warningNode{warnings: warnings}),
+			Log:  slog.New(slog.DiscardHandler), AckTimeout: time.Hour,
 			Announce: func(rescind.Revocation, rescind.Receipt, Origin) { announced = true },
 		}
-		s.Abilities = nodeapi.Resolve(s.Node)
 		req := Target{Action: Reinstate}
 		req.Key = rescind.Key{Scope: rescind.ScopeSub, Issuer: "iss", ID: "u"}
 		out, err := s.Revoke(t.Context(), req, Sender{}, Wait{})
@@ -31,7 +31,7 @@ func TestSupersededDecisionIsNotAnnounced(t *testing.T) {
 
 // warningNode only reinstates.
 type warningNode struct {
-	Node
+	nodeapi.Revoker
 	nodeapi.Suspender
 	warnings []string
 }

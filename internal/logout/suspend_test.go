@@ -110,7 +110,7 @@ func TestADecisionIsConfirmedOnlyWithAllItsRecords(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			node := &writeLog{Node: rescindtest.NewNode(time.Now), movesAt: c.movesAt, failures: c.failures}
-			s := &Service{Node: node, Abilities: nodeapi.Resolve(node), Log: slog.New(slog.DiscardHandler)}
+			s := &Service{Node: nodeapi.Adapt(node), Log: slog.New(slog.DiscardHandler)}
 			req := about("shop", Suspend)
 			if c.lifts {
 				req.Action = Reinstate

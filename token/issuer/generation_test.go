@@ -5,17 +5,26 @@ import (
 	"testing"
 	"time"
 
+	"rescind"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/token"
 	"rescind/token/internal/names"
 )
 
 // setCounters lets the issuer see its node with or without counters.
 func (w *world) setCounters(hasCounters bool) {
-	w.issuer.node.Explainer = nil
-	if hasCounters {
-		w.issuer.node.Explainer = w.node
+	w.issuer.node = nodeapi.Adapt(w.issuer.config.Checker)
+	if !hasCounters {
+		w.issuer.node = withoutExplain{Node: w.issuer.node}
 	}
 }
+
+// withoutExplain is a node that lacks the method Explain, and so has no counters.
+type withoutExplain struct{ nodeapi.Node }
+
+func (withoutExplain) Explain(rescind.Token) []rescind.Finding { return nil }
+
+func (withoutExplain) HasCounters() bool { return false }
 
 func (w *world) hasGeneration(p Pair) bool { return w.refreshToken(p).Claim(names.Generation) != nil }
 

@@ -16,6 +16,7 @@ import (
 	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
@@ -31,10 +32,10 @@ func TestMain(m *testing.M) {
 // An API takes a follower wherever it takes a member.
 var _ interface {
 	token.LifetimeChecker
-	token.FreshChecker
-	token.ClockChecker
+	nodeapi.Fresh
+	nodeapi.Clock
 	token.PeersChecker
-	token.Explainer
+	nodeapi.Explainer
 	token.AliveWatcher
 	token.Consumer
 	token.Revoker

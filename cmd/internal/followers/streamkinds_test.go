@@ -24,6 +24,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
@@ -32,7 +33,8 @@ import (
 
 // anyNode is a member or a follower.
 type anyNode interface {
-	token.ClockChecker
+	token.Checker
+	nodeapi.Clock
 	token.AliveWatcher
 	token.Consumer
 	token.Revoker

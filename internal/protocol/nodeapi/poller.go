@@ -12,14 +12,7 @@ type Watcher interface {
 	WatchToken(t rescind.Token, revoked func()) (stop func())
 }
 
-// WatcherOrPoller returns the node as a Watcher. If the node lacks WatchToken, the result polls every second.
-func (a *Abilities) WatcherOrPoller() Watcher {
-	if a.Watcher != nil {
-		return a.Watcher
-	}
-	return poller{Checker: a.checker}
-}
-
+// poller is the Watcher of a node that lacks WatchToken.
 type poller struct{ Checker }
 
 func (p poller) WatchToken(t rescind.Token, revoked func()) (stop func()) {

@@ -26,7 +26,15 @@ type Revoker interface {
 func Store(
 	ctx context.Context, n Revoker, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
-	return StoreMain(ctx, n, ack, main, StoreBefore(ctx, n, before))
+	failure := StoreBefore(ctx, n, before)
+	if _, invalid := errors.AsType[*rescind.InvalidError](failure); invalid {
+		return rescind.Receipt{}, failure
+	}
+	receipt, err := n.Revoke(ctx, main, ack)
+	if failure != nil {
+		return rescind.Receipt{}, failure
+	}
+	return receipt, err
 }
 
 // StoreBefore stores the records that precede the main record of a logout, and returns the first failure.
@@ -45,20 +53,6 @@ func StoreBefore(ctx context.Context, n Revoker, before []rescind.Revocation) er
 	}
 	first.Wait()
 	return failure
-}
-
-// StoreMain stores the main record of a logout. failure is the result of StoreBefore.
-func StoreMain(
-	ctx context.Context, n Revoker, ack rescind.Ack, main rescind.Revocation, failure error,
-) (rescind.Receipt, error) {
-	if _, invalid := errors.AsType[*rescind.InvalidError](failure); invalid {
-		return rescind.Receipt{}, failure
-	}
-	receipt, err := n.Revoke(ctx, main, ack)
-	if failure != nil {
-		return rescind.Receipt{}, failure
-	}
-	return receipt, err
 }
 
 // Stored reports whether a revocation that ended with err is durable on at least one member.

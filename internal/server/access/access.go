@@ -66,7 +66,7 @@ type Rules struct {
 	trustedProxies []netip.Prefix
 
 	urls     []string
-	node     nodeapi.Abilities // of Config.Once
+	node     nodeapi.Node // of Config.Once
 	verifier *token.Verifier
 	schemes  token.Schemes // of access tokens that have the scope of administrators
 	log      *slog.Logger
@@ -106,7 +106,7 @@ func New(cfg Config, old *Rules) (*Rules, error) {
 	}
 	return &Rules{
 		Administrators: true, admins: admins, clients: clients, trustedProxies: cfg.TrustedProxies,
-		urls: cfg.URLs, node: nodeapi.Resolve(cfg.Once),
+		urls: cfg.URLs, node: nodeapi.Adapt(cfg.Once),
 		adminLimit:     old.adminLimit.changedTo(cfg.AdminRate, &old.stats.Admin),
 		clientLimit:    old.clientLimit.changedTo(cfg.ClientRate, &old.stats.Client),
 		anonymousLimit: old.anonymousLimit.changedTo(cfg.AnonymousRate, &old.stats.Client),

@@ -16,6 +16,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/parties"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/token/jwks"
@@ -68,7 +69,7 @@ func (ru *Rules) asserted(r *http.Request, form url.Values) (*parties.Client, er
 	case base == "" || len(claims.Audience) == 0 || slices.ContainsFunc(claims.Audience, foreign):
 		return nil, badAssertion("must have as its only aud the issuer or an endpoint in this node's metadata")
 	case timely.Validate(claims) != nil || time.Until(claims.ExpiresAt.Time) > maxAssertionLifetime:
-		if node := ru.node.Clock; node != nil && !node.KnowsTime() {
+		if ru.node.Has(nodeapi.HasClock) && !ru.node.KnowsTime() {
 			return nil, rescind.ErrNotReady
 		}
 		return nil, badAssertion("must be valid now and expire within an hour")
@@ -115,12 +116,12 @@ func (ru *Rules) consume(ctx context.Context, claims *jwt.RegisteredClaims) erro
 		return nil
 	}
 	expires := claims.ExpiresAt.Time
-	if node := ru.node.Lifetime; node != nil && time.Until(expires) > node.MaxLifetime()+rescind.MaxClockSkew {
-		return badAssertion("must not live longer than the maximum token lifetime of " + node.MaxLifetime().String())
+	if lifetime := ru.node.MaxLifetime(); time.Until(expires) > lifetime+rescind.MaxClockSkew {
+		return badAssertion("must not live longer than the maximum token lifetime of " + lifetime.String())
 	}
 	// An assertion without iat counts as new. Otherwise a node in memory would refuse every assertion of its client.
 	issued := cmp.Or(claims.IssuedAt, jwt.NewNumericDate(time.Now()))
-	err := ru.node.Consumer.Consume(ctx, rescind.Token{
+	err := ru.node.Consume(ctx, rescind.Token{
 		Issuer:    recordfmt.ClientAssertionIssuer,
 		ID:        fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q%q", claims.Issuer, claims.ID))),
 		IssuedAt:  rescind.MillisOf(issued.Time),

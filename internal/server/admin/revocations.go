@@ -9,6 +9,7 @@ import (
 	"rescind/internal/base/problem"
 	"rescind/internal/base/userfile"
 	"rescind/internal/logout"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/server/wire"
 	"rescind/token"
 )
@@ -98,7 +99,7 @@ func (e *Endpoints) checkTimes(rev rescind.Revocation) error {
 	if invalid, ok := errors.AsType[*rescind.InvalidError](err); !ok || invalid.Field != "expires_at" {
 		return err
 	}
-	if !e.Logout.Abilities.KnowsTime() {
+	if !e.Logout.Node.KnowsTime() {
 		return rescind.ErrNotReady // The tokens may only seem to have expired.
 	}
 	return expiredError{err}
@@ -106,11 +107,11 @@ func (e *Endpoints) checkTimes(rev rescind.Revocation) error {
 
 // maxLifetime returns how long a revocation may last.
 func (e *Endpoints) maxLifetime() time.Duration {
-	switch n := &e.Logout.Abilities; {
-	case n.Retainer != nil && n.Retainer.Retention() > n.MaxLifetime():
-		return n.Retainer.Retention()
-	case n.Following != nil:
-		return n.Following.ClusterLifetime()
+	switch n := e.Logout.Node; {
+	case n.Retention() > n.MaxLifetime():
+		return n.Retention()
+	case n.Has(nodeapi.IsFollower):
+		return n.ClusterLifetime()
 	}
 	return e.MaxLifetime
 }

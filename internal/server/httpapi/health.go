@@ -41,9 +41,9 @@ func (a *API) readyz(w http.ResponseWriter, _ *http.Request) {
 // readyzFresh is like readyz, but also fails while the node refuses checks as stale. A node that never does so fails it
 // while its staleness is unknown or exceeds the maximum.
 func (a *API) readyzFresh(w http.ResponseWriter, _ *http.Request) {
-	most := replica.DefaultMaxStaleness
-	if n := a.logout.Abilities.Policy; n != nil {
-		most = n.MaxStaleness()
+	most, isKnown := a.logout.Node.MaxStaleness()
+	if !isKnown {
+		most = replica.DefaultMaxStaleness
 	}
 	isRefusing := nodeapi.RefusesAsStale(a.cfg.Node)
 	st := a.cfg.Node.Status()

@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/internal/base/retry"
 	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/token"
 )
@@ -20,7 +21,7 @@ import (
 // Node replicates the stream settings that receivers choose. *cluster.Node implements it.
 type Node interface {
 	token.Checker
-	token.Explainer
+	nodeapi.Explainer
 	token.Revoker
 	MaxLifetime() time.Duration
 }

@@ -36,7 +36,7 @@ func (n *FakeNode) Consume(_ context.Context, t rescind.Token, _ rescind.Mode) e
 	return nil
 }
 
-// Explain makes the fake node a token.Explainer.
+// Explain makes the fake node a nodeapi.Explainer.
 func (n *FakeNode) Explain(t rescind.Token) (out []rescind.Finding) {
 	n.Mu.Lock()
 	defer n.Mu.Unlock()
@@ -187,7 +187,7 @@ func (n *FakeNode) keep(ctx context.Context, rev rescind.Revocation, ack rescind
 
 func (n *FakeNode) Status() cluster.Status { return n.State }
 
-// FreshWithin and WaitFor implement token.FreshChecker. The node holds version "1-1", and its staleness comes from its
+// FreshWithin and WaitFor implement nodeapi.Fresh. The node holds version "1-1", and its staleness comes from its
 // status.
 func (n *FakeNode) FreshWithin(max time.Duration) bool {
 	return n.State.Staleness.Known && n.State.Staleness.Bound <= max

@@ -171,7 +171,7 @@ type Doubter struct {
 	Knows bool
 }
 
-// KnowsTime makes it a ClockChecker.
+// KnowsTime makes it a nodeapi.Clock.
 func (d *Doubter) KnowsTime() bool { return d.Knows }
 
 // Consume lets everything through.
