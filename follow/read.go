@@ -17,8 +17,8 @@ import (
 
 // Errors of Read.
 var (
-	// ErrBusy means that the reader should ask again soon, here or at another node.
-	ErrBusy = errors.New("not now")
+	// errBusy means that the reader should ask again soon, here or at another node.
+	errBusy = errors.New("not now")
 
 	// ErrCursor means that the cursor did not come from Reading.After.
 	ErrCursor = errors.New("this is not a cursor of a feed")
@@ -103,7 +103,7 @@ func parseCursor(s string) (p cursor, err error) {
 
 // Read returns the records that the node has received since the cursor in the argument after, which comes from an
 // earlier Reading. An empty cursor asks for the whole set. If there is nothing new, Read waits until there is or ctx
-// ends. Records that arrive within FeedConfig.Flush are returned together, so that readers do not send one request per
+// ends. Records that arrive within 5 ms are returned together, so that readers do not send one request per
 // record under load. The caller must close the Reading.
 //
 // The error is ErrOtherCluster if the cursor came from a node of another cluster, and ErrLegacy while the node holds
@@ -133,7 +133,7 @@ func (f *Feed) await(ctx context.Context, after string) (*Reading, error) {
 			return nil, err
 		}
 	}
-	gathered := time.After(f.cfg.Flush)
+	gathered := time.After(maxFlush)
 	for gathering := true; ; {
 		news := f.News() // subscribe before reading, so that no wake-up is missed
 		r, err := f.read(f.cfg.Tell(), after != "", from)
@@ -159,7 +159,7 @@ func (f *Feed) read(report Told, resumes bool, from cursor) (*Reading, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.open {
-		return nil, fmt.Errorf("%w: the node is not ready", ErrBusy)
+		return nil, fmt.Errorf("%w: the node is not ready", errBusy)
 	}
 	if from.feed != f.id && f.cluster.foreign(f.held, &Cluster{Origins: from.held.origins()}) {
 		return nil, ErrOtherCluster
@@ -178,7 +178,7 @@ func (f *Feed) read(report Told, resumes bool, from cursor) (*Reading, error) {
 	case resumes && known:
 		r.at, r.end = at, f.ring.end
 	case f.loading >= f.cfg.Snapshots:
-		return nil, fmt.Errorf("%w: others are sent the whole set", ErrBusy)
+		return nil, fmt.Errorf("%w: others are sent the whole set", errBusy)
 	default:
 		r.All, r.generation, r.snapshot, r.ticket = true, f.generation, f.snapshotLocked(), rand.Uint64()
 		next.feed = r.ticket
@@ -233,7 +233,7 @@ func (r *Reading) scan() ([]rescind.Record, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.generation != r.generation {
-		return nil, fmt.Errorf("%w: the node is reloading its list", ErrBusy)
+		return nil, fmt.Errorf("%w: the node is reloading its list", errBusy)
 	}
 	return records, nil
 }

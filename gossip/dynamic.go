@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 )
 
 // After a peer has left, this node keeps that peer's recent records available for the duration lingerFor, so that other
@@ -271,11 +272,11 @@ func (d *dynamicMembership) observeHeartbeat(now time.Duration, p *peer, b recei
 // origin. The peers still list the former origin as a member. They would wait Config.ForgetAfter for its heartbeats,
 // and their staleness would grow all that time. So each heartbeat asks them to remove the former origin, by naming it
 // in an Answer with epoch 0.
-func formerOrigin(cfg *Config) []Answer {
+func formerOrigin(cfg *Config) []wire.Answer {
 	if cfg.Former == 0 {
 		return nil
 	}
-	return []Answer{{Origin: cfg.Former}}
+	return []wire.Answer{{Origin: cfg.Former}}
 }
 
 // retireFormer removes obsolete node IDs from the member list. A node that was upgraded from release 0.1

@@ -190,13 +190,13 @@ func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 //
 // If this node had a different origin under release 0.1, the result also names that origin, so that peers
 // stop waiting for it. See dynamicMembership.retireFormer.
-func (h *heartbeater) answers() []Answer {
+func (h *heartbeater) answers() []wire.Answer {
 	answers := formerOrigin(&h.core.cfg)
 	for _, p := range h.peers.all() {
 		// The encoder may add more Answers: the protocol version, the list's start time, the pace, and the notes of
 		// package wire.
 		if disputed := p.current.heartbeats.disputed; disputed.Epoch > 0 && len(answers) < wire.MaxDisputed {
-			answers = append(answers, Answer{Origin: p.origin, Epoch: disputed.Epoch, N: disputed.Seq})
+			answers = append(answers, wire.Answer{Origin: p.origin, Epoch: disputed.Epoch, N: disputed.Seq})
 			p.current.heartbeats.disputed = Position{}
 		}
 	}

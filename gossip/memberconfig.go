@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"rescind/gossip/internal/wire"
 )
 
 // MemberConfigState is the durable state of a node with static membership. It is written in the same commits as records
@@ -94,8 +96,8 @@ func CheckMembers(names []string) error {
 	}
 	for i, name := range names {
 		switch {
-		case name == "" || len(name) > MaxMemberName:
-			return fmt.Errorf("the name %.80q has %d bytes; use 1 to %d", name, len(name), MaxMemberName)
+		case name == "" || len(name) > wire.MaxMemberName:
+			return fmt.Errorf("the name %.80q has %d bytes; use 1 to %d", name, len(name), wire.MaxMemberName)
 		case i > 0 && names[i-1] == name:
 			return fmt.Errorf("the name %q is listed twice", name)
 		case i > 0 && names[i-1] > name:

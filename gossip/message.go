@@ -22,9 +22,6 @@ type Message = wire.Message
 // Proof is the sender's public key and its signature of a message.
 type Proof = wire.Proof
 
-// Verifier reports whether sig is a valid signature of msg under a public key.
-type Verifier = wire.Verifier
-
 // Body is the content of a message: *[Batch], *[Heartbeat], *[Ack], *[RangeRequest], *[RangeReply],
 // *[StateRequest], *[StateReply], *[Leave], *[Compare], *[Supply] or *[Full].
 type Body = wire.Body
@@ -37,9 +34,6 @@ type Heartbeat = wire.Heartbeat
 
 // TokenSettings describes the tokens that a node accepts, so that its peers can notice a difference.
 type TokenSettings = wire.TokenSettings
-
-// Answer confirms (echoes) a peer's heartbeat. Unlike a VectorEntry, it does not state which records the sender holds.
-type Answer = wire.Answer
 
 // VectorEntry is one entry of a version vector: how much of one origin's streams the sender holds.
 type VectorEntry = wire.VectorEntry
@@ -88,11 +82,8 @@ type ClusterID = wire.ClusterID
 // Incarnation identifies one data directory that has been used under a member's name.
 type Incarnation = wire.Incarnation
 
-// These constants limit the member list of a cluster with static membership.
-const (
-	MaxMembers    = wire.MaxMembers    // the number of members
-	MaxMemberName = wire.MaxMemberName // the length of a name in bytes
-)
+// MaxMembers limits the member list of a cluster with static membership.
+const MaxMembers = wire.MaxMembers
 
 var (
 	// ErrUnsigned is returned for a heartbeat or leave message that lacks a valid signature of its sender.
@@ -111,4 +102,4 @@ var (
 func Decode(b []byte) (Message, error) { return wire.Decode(b) }
 
 // DecodeBy is like [Decode], but checks signatures with verify, which may cache its results.
-func DecodeBy(b []byte, verify Verifier) (Message, error) { return wire.DecodeBy(b, verify) }
+func DecodeBy(b []byte, verify wire.Verifier) (Message, error) { return wire.DecodeBy(b, verify) }

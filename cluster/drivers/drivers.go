@@ -1,4 +1,8 @@
 // Package drivers connects a member to the stores that need Pebble or JetStream, and to the transports.
+//
+//	node, err := cluster.Open(ctx, cluster.Config{Drivers: drivers.All, DataDir: "/var/lib/rescind"})
+//
+// A member that keeps its list in a database or in memory needs only [rescind/cluster/transports], which links less.
 package drivers
 
 import (

@@ -1,4 +1,8 @@
 // Package membermetrics exports the status of a member as Prometheus metrics. Each metric is one row of a table.
+//
+//	prometheus.MustRegister(membermetrics.Of(node))
+//
+// A program with a guard uses [rescind/guard/guardmetrics], which includes these metrics.
 package membermetrics
 
 import (

@@ -30,7 +30,7 @@ var ofNode = []metric[status]{
 	{"members", "Other members of the cluster, by their state as this node sees it.", "state",
 		func(s status, put put) {
 			for state, n := range s.states {
-				put(n, StateLabel(state))
+				put(n, stateLabel(state))
 			}
 		}},
 	{

@@ -96,9 +96,9 @@ func (s *status) isQuiet(m cluster.Member) bool {
 	return s.Store.SQL && m.Protocol == 0 && m.Known && m.State == cluster.MemberAlive
 }
 
-// StateLabel returns what state is called in metrics: as in the glossary. The name in
+// stateLabel returns what state is called in metrics: as in the glossary. The name in
 // JSON is older, and programs rely on it.
-func StateLabel(state cluster.MemberState) string {
+func stateLabel(state cluster.MemberState) string {
 	if state == cluster.MemberUnreachable {
 		return "unreachable"
 	}

@@ -1,4 +1,10 @@
 // Package transports connects a member to memberlist and NATS.
+//
+//	node, err := cluster.Open(ctx, cluster.Config{
+//		Drivers: transports.Drivers(nil), Key: key, SQL: db, Gossip: &cluster.Gossip{},
+//	})
+//
+// A member with a data directory or JetStream needs [rescind/cluster/drivers] instead.
 package transports
 
 import (

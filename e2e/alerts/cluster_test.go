@@ -17,7 +17,7 @@ import (
 	"rescind/cluster/drivers"
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/gossip"
-	"rescind/gossip/transport"
+	"rescind/internal/network/seal"
 	"rescind/internal/protocol/identity"
 	"rescind/internal/testing/natstest"
 	"rescind/internal/testing/netfault"
@@ -135,7 +135,7 @@ func (f *fixture) key() []byte {
 func insider(f *fixture, times int, message func() []byte) (start, stop func()) {
 	url := f.broker("").url()
 	f.add("a", open).set(object{"nats.url": url}).start()
-	ring, err := transport.NewRing("rescind", [][32]byte{transport.DeriveKey(f.key(), "seal")})
+	ring, err := seal.NewRing("rescind", [][32]byte{seal.DeriveKey(f.key(), "seal")})
 	f.must(err)
 	conn, err := nats.Connect(url, nats.Timeout(patience))
 	f.must(err)

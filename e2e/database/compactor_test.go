@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/transport"
 	"rescind/internal/base/retry"
+	"rescind/internal/network/seal"
 	"rescind/internal/protocol/keys"
 	local "rescind/internal/replica"
 	"rescind/internal/storage/durable"
@@ -25,7 +25,7 @@ func (f *fleet) compactOften() (stop func()) {
 	const name = "rescind" // This is the default name of a cluster.
 	key, err := base64.StdEncoding.DecodeString(f.Key)
 	f.Must(err)
-	sealer, err := transport.NewSealer(keys.Derive(keys.RingOf(key).Secrets[0], "database"), name)
+	sealer, err := seal.NewSealer(keys.Derive(keys.RingOf(key).Secrets[0], "database"), name)
 	f.Must(err)
 	cfg := sqllog.Config{
 		DB: f.db, Cluster: name, KeyCheck: keys.Check(keys.OfDigests(key, name)), Keys: []durable.Sealer{sealer},

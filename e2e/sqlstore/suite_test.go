@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/transport"
+	"rescind/internal/network/seal"
 	local "rescind/internal/replica"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqllog"
@@ -30,7 +30,7 @@ type place struct {
 }
 
 func (p *place) Open(t storetest.T) storetest.Store {
-	sealer, err := transport.NewSealer([32]byte(clusterKey), p.cluster)
+	sealer, err := seal.NewSealer([32]byte(clusterKey), p.cluster)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,8 @@
 // Package followermetrics exports an embedded follower's metrics to Prometheus. It uses
 // the same names as a node's /metrics, so the alert rules apply. It links in no code that
 // only members need.
+//
+//	prometheus.MustRegister(followermetrics.Of(node))
 package followermetrics
 
 import (

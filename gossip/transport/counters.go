@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/natsconn"
 )
 
@@ -49,7 +50,7 @@ func (c *counters) fail(err error) {
 	c.last, c.lastAt = text, time.Now()
 }
 
-func (c *counters) fill(s *Status) {
+func (c *counters) fill(s *delivery.Status) {
 	s.Sent, s.SentBytes = c.sentMessages.Load(), c.sentBytes.Load()
 	s.Received, s.ReceivedBytes = c.receivedMessages.Load(), c.receivedBytes.Load()
 	s.TooLarge = c.tooLarge.Load()

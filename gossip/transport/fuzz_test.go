@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -82,7 +83,7 @@ func FuzzMemberSays(f *testing.F) {
 		d.NotifyMsg(said)
 		size := 0
 		for _, msg := range m.delivered() {
-			if size += len(msg); len(msg) == 0 || len(msg) > MaxMessage || !bytes.Contains(said, msg) {
+			if size += len(msg); len(msg) == 0 || len(msg) > delivery.MaxMessage || !bytes.Contains(said, msg) {
 				t.Fatalf("%x delivered %x", said, msg)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -119,8 +120,8 @@ func TestADeadMemberIsCheckedOften(t *testing.T) {
 	b := startGossip(t, 2, nil, a.Addr())
 	awaitMembers(t, 1, a, b)
 	addr := a.roster.find(2).addr
-	for state, want := range map[PeerState]bool{PeerDead: true, PeerLeft: false} {
-		gone := &member{addr: addr, peer: Peer{Node: 3, State: state}} // Another member answers at its address.
+	for state, want := range map[delivery.PeerState]bool{delivery.PeerDead: true, delivery.PeerLeft: false} {
+		gone := &member{addr: addr, peer: delivery.Peer{Node: 3, State: state}} // Another member answers at its address.
 		gone.checkAt.Store(time.Now().Add(time.Hour).UnixNano())
 		a.checkMember(t.Context(), gone)
 		if isDueSoon := gone.checkAt.Load() <= time.Now().Add(deadEvery).UnixNano(); isDueSoon != want {
@@ -152,7 +153,7 @@ func TestRestartedIsNotBack(t *testing.T) {
 func TestInventedMembers(t *testing.T) {
 	r, refused := newRoster(), 0
 	for i := range 5000 {
-		n := listed(fmt.Sprint("m", i), Node(i+1), uint16(i+1))
+		n := listed(fmt.Sprint("m", i), delivery.Node(i+1), uint16(i+1))
 		if r.admits(n) != nil {
 			refused++
 			continue
@@ -225,7 +226,7 @@ func TestAttackRecordedReport(t *testing.T) {
 	}
 }
 
-func announced(name string, node Node, port uint16) *memberlist.Node {
+func announced(name string, node delivery.Node, port uint16) *memberlist.Node {
 	return &memberlist.Node{Name: name, Addr: net.IPv4(127, 0, 0, 1), Port: port, Meta: appendMetadata(nil, node, "n")}
 }
 
@@ -257,7 +258,7 @@ func TestFoundMemberEndsWithJunk(t *testing.T) {
 	for range maxInconclusive - 1 {
 		a.checkMember(t.Context(), found)
 	}
-	awaitState(t, a, 2, PeerDead)
+	awaitState(t, a, 2, delivery.PeerDead)
 }
 
 // Only consecutive inconclusive checks end a revived member.
@@ -278,7 +279,7 @@ func TestAnswerMakesUpForChecksWithoutResult(t *testing.T) {
 func TestOrderOfChecks(t *testing.T) {
 	r, now := newRoster(), time.Now()
 	for i, name := range []string{"late", "not yet", "later", "never", "gone", "gone first"} {
-		r.join(announced(name, Node(i+1), uint16(i+1)), now)
+		r.join(announced(name, delivery.Node(i+1), uint16(i+1)), now)
 	}
 	r.gone("gone", now.Add(-firstCheckDelay))
 	r.gone("gone first", now.Add(-2*firstCheckDelay))
@@ -299,13 +300,13 @@ func TestFoundMemberEndsWithItsSuccessor(t *testing.T) {
 	for _, c := range []struct {
 		next *memberlist.Node
 		left bool
-		want PeerState
+		want delivery.PeerState
 	}{
-		{announced("moved", 2, 2), false, PeerDead},
-		{announced("replaced", 3, 1), false, PeerDead},
-		{announced("neighbour", 3, 2), false, PeerAlive},
-		{announced("found", 2, 1), false, PeerAlive}, // itself
-		{announced("has left", 2, 1), true, PeerAlive},
+		{announced("moved", 2, 2), false, delivery.PeerDead},
+		{announced("replaced", 3, 1), false, delivery.PeerDead},
+		{announced("neighbour", 3, 2), false, delivery.PeerAlive},
+		{announced("found", 2, 1), false, delivery.PeerAlive}, // itself
+		{announced("has left", 2, 1), true, delivery.PeerAlive},
 	} {
 		r, now := newRoster(), time.Now()
 		r.join(announced("found", 2, 1), now)
@@ -313,7 +314,7 @@ func TestFoundMemberEndsWithItsSuccessor(t *testing.T) {
 		if c.left {
 			r.goodbye(c.next.Name, now)
 		}
-		found, ends := r.all["found"], c.want == PeerDead
+		found, ends := r.all["found"], c.want == delivery.PeerDead
 		_, ended, _ := r.join(c.next, now)
 		if found.peer.State != c.want || slices.Contains(ended, found) != ends || found.urgent.Load() != ends {
 			t.Errorf("after %q it is %v, and %d have ended", c.next.Name, found.peer.State, len(ended))

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rescind/internal/base/secret"
+	"rescind/internal/network/delivery"
 	"rescind/internal/protocol/fleet"
 )
 
@@ -29,7 +30,7 @@ type MemberlistConfig struct {
 	Name string
 
 	// Node is this node's ID, which other members pass to Send to reach it.
-	Node Node
+	Node delivery.Node
 
 	// Bind is the host:port to listen on, for both UDP and TCP. Port 0 picks a free port, and an empty host means
 	// all interfaces.
@@ -67,7 +68,7 @@ type MemberlistConfig struct {
 	MaxStreamBytes int64
 
 	// Handler receives the incoming messages. It is required.
-	Handler Handler
+	Handler delivery.Handler
 
 	// Logger receives messages for operators, and memberlist's own log at debug level. nil means slog.Default().
 	Logger *slog.Logger
@@ -208,11 +209,11 @@ func (m *Memberlist) Advertised() string {
 }
 
 // Peers returns the other members, sorted by name. It includes members that left or died in the last ten minutes.
-func (m *Memberlist) Peers() []Peer { return m.roster.peers(time.Now()) }
+func (m *Memberlist) Peers() []delivery.Peer { return m.roster.peers(time.Now()) }
 
 // Limit returns the current size limit in bytes for a message to the given member. Node 0 stands for a broadcast. The
 // result is 0 if the message would have no live recipient.
-func (m *Memberlist) Limit(to Node) int {
+func (m *Memberlist) Limit(to delivery.Node) int {
 	isUnknownMember := to != 0 && m.roster.find(to) == nil
 	if isUnknownMember || len(m.roster.reachable()) == 0 {
 		return 0
@@ -220,14 +221,14 @@ func (m *Memberlist) Limit(to Node) int {
 	if member := m.roster.find(to); member != nil && member.datagramsOnly() {
 		return MaxDatagram
 	}
-	return MaxMessage
+	return delivery.MaxMessage
 }
 
 // Status returns the transport's condition. A node calls it every few milliseconds, so it must be cheap. It therefore
 // leaves Status.Paths empty; see [Memberlist.Paths].
-func (m *Memberlist) Status() Status {
+func (m *Memberlist) Status() delivery.Status {
 	members := len(m.roster.reachable())
-	s := Status{
+	s := delivery.Status{
 		Name:      m.Name(),
 		Connected: members > 0,
 		Alone:     members == 0 && m.foundNoMember.Load(),

@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rescind/internal/network/delivery"
+	"rescind/internal/network/seal"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -39,7 +41,7 @@ func unreadMember(t *testing.T, hasBacklog bool) *Memberlist {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { socket.Close() })
-	ring, err := NewRing("prod", pathKeys([][]byte{testKey}))
+	ring, err := seal.NewRing("prod", pathKeys([][]byte{testKey}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +58,7 @@ func unreadMember(t *testing.T, hasBacklog bool) *Memberlist {
 }
 
 func initiatorSeesLateEcho(t *testing.T, m *Memberlist) bool {
-	var path Path
+	var path delivery.Path
 	var checking sync.WaitGroup
 	checking.Go(func() {
 		var err error

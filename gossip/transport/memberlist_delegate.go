@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"rescind/internal/network/delivery"
 )
 
 // A frame is a payload sent through memberlist. Its first byte is one of these kinds.
@@ -57,7 +59,7 @@ func (d delegate) NotifyMsg(buf []byte) {
 	case len(buf) > 1 && buf[0] == frameMany:
 		d.deliverMany(buf[1:])
 	case len(buf) > 1 && len(buf) <= 1+maxUniqueName && buf[0] == frameGoodbye:
-		d.m.lost(d.m.roster.goodbye(string(buf[1:]), time.Now()), PeerLeft)
+		d.m.lost(d.m.roster.goodbye(string(buf[1:]), time.Now()), delivery.PeerLeft)
 	default:
 		d.m.counters.fail(errFrame)
 	}
@@ -104,7 +106,7 @@ func (d delegate) NotifyJoin(node *memberlist.Node) {
 		m.streams.empty(&old.lane, true)
 	}
 	for _, predecessor := range ended {
-		m.lost(predecessor, PeerDead)
+		m.lost(predecessor, delivery.PeerDead)
 	}
 	m.log.Debug("gossip: a member joined", "member", node.Name, "address", node.Address())
 	m.changedSoon()
@@ -112,13 +114,13 @@ func (d delegate) NotifyJoin(node *memberlist.Node) {
 
 func (d delegate) NotifyLeave(node *memberlist.Node) {
 	if node.Name != d.self.name && !d.self.over.Load() {
-		d.m.lost(d.m.roster.gone(node.Name, time.Now()), PeerDead)
+		d.m.lost(d.m.roster.gone(node.Name, time.Now()), delivery.PeerDead)
 	}
 }
 
 // lost stops sending to a member that left or died. It does nothing if member is nil, which the roster returns when the
 // member is unknown or its departure was already recorded.
-func (m *Memberlist) lost(member *member, state PeerState) {
+func (m *Memberlist) lost(member *member, state delivery.PeerState) {
 	if member == nil {
 		return
 	}
@@ -126,7 +128,7 @@ func (m *Memberlist) lost(member *member, state PeerState) {
 	m.log.Debug("gossip: a member is gone",
 		"member", member.peer.Name, "address", member.peer.Address, "state", string(state))
 	m.changedSoon()
-	if state == PeerDead && len(m.roster.reachable()) == 0 {
+	if state == delivery.PeerDead && len(m.roster.reachable()) == 0 {
 		signal(m.joinNow) // keepJoined may be in the long pause of a node that has peers.
 	}
 }

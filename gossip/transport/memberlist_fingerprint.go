@@ -27,19 +27,19 @@ var (
 		"(in Go: cluster.Config.Cluster)")
 )
 
-func fingerprint(r *Ring) []byte {
+func fingerprint(r *seal.Ring) []byte {
 	cluster, secrets := seal.SecretsOf(r)
 	name := sha256.Sum256([]byte(cluster))
 	b := append([]byte{fingerprintMark}, name[:fingerprintPart]...)
 	for _, secret := range secrets {
-		key := DeriveKey(secret[:], "fingerprint of a key")
+		key := seal.DeriveKey(secret[:], "fingerprint of a key")
 		b = append(b, key[:fingerprintPart]...)
 	}
 	return b
 }
 
 // compareFingerprint returns errOtherCluster or errOtherName if reply is a fingerprint with another name than r's.
-func compareFingerprint(r *Ring, reply []byte) error {
+func compareFingerprint(r *seal.Ring, reply []byte) error {
 	const keysAt = 1 + fingerprintPart
 	if len(reply) <= keysAt || len(reply)%fingerprintPart != 1 || reply[0] != fingerprintMark {
 		return nil

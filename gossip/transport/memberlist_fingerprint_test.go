@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"rescind/internal/network/seal"
 	"rescind/internal/protocol/survey"
 )
 
@@ -57,7 +58,7 @@ func TestASurveyFindsAMemberThatNoSeedLists(t *testing.T) {
 
 // No reply that has this cluster's name, or one of its keys, passes for another cluster.
 func FuzzFingerprint(f *testing.F) {
-	ring, err := NewRing("prod", pathKeys([][]byte{testKey}))
+	ring, err := seal.NewRing("prod", pathKeys([][]byte{testKey}))
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -3,12 +3,14 @@ package transport
 import (
 	"fmt"
 	"testing"
+
+	"rescind/internal/network/delivery"
 )
 
 func TestGossipReachesAllAfterTheOriginDies(t *testing.T) {
 	t.Parallel()
 	nodes := []peerNode{startGossip(t, 1, nil)}
-	for id := range Node(10) {
+	for id := range delivery.Node(10) {
 		nodes = append(nodes, startGossip(t, id+2, nil, nodes[0].Addr()))
 	}
 	awaitMembers(t, 10, nodes...)

@@ -14,6 +14,7 @@ import (
 
 	"rescind/internal/base/retry"
 	"rescind/internal/base/telemetry"
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/natsconn"
 )
 
@@ -93,7 +94,7 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 // foundNode is a process that a survey has found. Its node is 0 if the process did not answer as a member.
 type foundNode struct {
 	addr netip.AddrPort
-	node Node
+	node delivery.Node
 }
 
 // joinFound joins the nodes that surveys find, until ctx ends. It does not wait for keepJoined, whose rounds take

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"golang.org/x/net/dns/dnsmessage"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -74,7 +75,7 @@ func TestTheDeathOfTheLastMemberWakesTheJoinLoop(t *testing.T) {
 		_, _, _ = m.roster.join(&memberlist.Node{Name: name, Addr: net.IPv4(10, 0, 0, byte(i))}, time.Now())
 	}
 	for _, name := range names {
-		m.lost(m.roster.gone(name, time.Now()), PeerDead)
+		m.lost(m.roster.gone(name, time.Now()), delivery.PeerDead)
 		if isWoken := len(m.joinNow) > 0; isWoken != (name == "last") {
 			t.Errorf("after the death of the %s member, the loop is woken: %t", name, isWoken)
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/hashicorp/memberlist"
+
+	"rescind/internal/network/seal"
 )
 
 // keyring returns a memberlist keyring, or nil if there are no keys. The first key encrypts, and all keys decrypt.
@@ -21,16 +23,16 @@ func keyring(keys [][]byte) (*memberlist.Keyring, error) {
 // well-known key suffices.
 func pathKeys(keys [][]byte) [][32]byte {
 	if len(keys) == 0 {
-		return [][32]byte{DeriveKey([]byte("rescind without a key, on loopback only"), "path check")}
+		return [][32]byte{seal.DeriveKey([]byte("rescind without a key, on loopback only"), "path check")}
 	}
 	derived := make([][32]byte, len(keys))
 	for i, key := range keys {
-		derived[i] = DeriveKey(key, "path check")
+		derived[i] = seal.DeriveKey(key, "path check")
 	}
 	return derived
 }
 
-// SetKeys replaces the keys of a running transport. See [Ring] for how to rotate keys. SetKeys fails if the
+// SetKeys replaces the keys of a running transport. See [seal.Ring] for how to rotate keys. SetKeys fails if the
 // transport was started without a key.
 func (m *Memberlist) SetKeys(keys [][]byte) error {
 	if m.keys.Get() == nil {
@@ -65,8 +67,8 @@ func (m *Memberlist) SetKeys(keys [][]byte) error {
 }
 
 func checkKeys(keys [][]byte) error {
-	if len(keys) > MaxKeys {
-		return fmt.Errorf("there are %d keys; use at most %d", len(keys), MaxKeys)
+	if len(keys) > seal.MaxKeys {
+		return fmt.Errorf("there are %d keys; use at most %d", len(keys), seal.MaxKeys)
 	}
 	for _, key := range keys {
 		if len(key) != 32 {

@@ -11,13 +11,15 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rescind/internal/base/secret"
+	"rescind/internal/network/delivery"
+	"rescind/internal/network/seal"
 )
 
 // uniqueName returns a name for this process in memberlist's member table. An entry in that table outlives a crash
 // by several seconds, and memberlist rejects a known name at another address as a conflict. Without the random
 // suffix, memberlist would reject a node that restarts quickly at a new address, or a second node with the same
 // name.
-func uniqueName(name string, node Node) string {
+func uniqueName(name string, node delivery.Node) string {
 	var process [4]byte
 	rand.Read(process[:])
 	return fmt.Sprintf("%s-%s-%x", name, node, process)
@@ -41,7 +43,7 @@ func (m *Memberlist) listen(ctx context.Context) error {
 		return fmt.Errorf("prepare the keys: %w", err)
 	}
 	m.keys = secret.Hide(keys)
-	ring, err := NewRing(m.cfg.Cluster, pathKeys(m.cfg.Keys))
+	ring, err := seal.NewRing(m.cfg.Cluster, pathKeys(m.cfg.Keys))
 	if err != nil {
 		return fmt.Errorf("prepare the keys of path checks: %w", err)
 	}

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"rescind/internal/network/admission"
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/netpolicy"
+	"rescind/internal/network/seal"
 )
 
 // A path check tests UDP and TCP between two members, separately in each direction. A firewall may block only one
@@ -58,7 +60,7 @@ const (
 type pathMessage struct {
 	Kind    byte
 	Nonce   uint64
-	Node    Node
+	Node    delivery.Node
 	Address string `json:",omitempty"` // the sender's advertised address
 	SawUDP  bool   `json:",omitempty"`
 	Dial    string `json:",omitempty"` // why the responder could not connect back to the initiator; empty on success
@@ -67,14 +69,14 @@ type pathMessage struct {
 // paths is the state of the connectivity tests (path checks) between this node and other members. It is safe for
 // concurrent use.
 type paths struct {
-	ring *Ring
+	ring *seal.Ring
 
 	mu      sync.Mutex                                // mu guards the fields below.
 	seen    *admission.FIFOMap[uint64, chan struct{}] // other members' checks by nonce; a ping closes the channel
 	waiting map[uint64]chan struct{}                  // this node's checks by nonce; an echo closes the channel
 }
 
-func newPaths(ring *Ring) paths {
+func newPaths(ring *seal.Ring) paths {
 	return paths{
 		ring: ring, seen: admission.NewFIFOMap[uint64, chan struct{}](maxSeen), waiting: map[uint64]chan struct{}{},
 	}
@@ -171,7 +173,7 @@ func (m *Memberlist) pathConn(ctx context.Context, conn net.Conn) {
 		return // A node that is leaving must not appear alive.
 	}
 	msg, err := m.paths.read(conn)
-	if errors.Is(err, ErrForged) {
+	if errors.Is(err, seal.ErrForged) {
 		_ = writeFrame(conn, fingerprint(m.paths.ring))
 	}
 	if err != nil {
@@ -268,7 +270,7 @@ func (p *paths) read(conn net.Conn) (pathMessage, error) {
 
 // checkPath tests UDP and TCP in both directions between this node and the process at addr (a path check). An error
 // means that the check was inconclusive, because the process accepted the connection but sent no valid report.
-func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
+func (m *Memberlist) checkPath(ctx context.Context, addr string) (delivery.Path, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*pathTimeout)
 	defer cancel()
 	ask := pathMessage{Kind: pathPing, Nonce: rand.Uint64(), Node: m.cfg.Node, Address: m.Advertised()}
@@ -280,7 +282,7 @@ func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 	defer pings.Wait()
 	defer stop()
 
-	path := Path{Address: addr, Known: true}
+	path := delivery.Path{Address: addr, Known: true}
 	report, err := m.askCheck(ctx, addr, ask)
 	_, refused := errors.AsType[*net.OpError](err)
 	switch {
@@ -294,7 +296,7 @@ func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 		path.Why = err.Error()
 		_, path.Family = errors.AsType[*familyError](err)
 	default:
-		return Path{}, err
+		return delivery.Path{}, err
 	}
 	path.UDPIn = m.awaitDatagram(ctx, echo)
 	// Without a TCP connection, no report says whether this node's datagrams arrived. But the responder then sends a

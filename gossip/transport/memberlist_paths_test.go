@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -53,7 +54,7 @@ func TestStreamsCarryWhatDatagramsDoNot(t *testing.T) {
 	awaitMembers(t, 1, a, b)
 	to := a.roster.find(2)
 	fixtures.Eventually(t, "the path is known", func() bool { return to.path.Load() != nil })
-	to.path.Store(&Path{Known: true, TCPOut: true})
+	to.path.Store(&delivery.Path{Known: true, TCPOut: true})
 	if !to.streamsOnly() {
 		t.Fatal("datagrams are used")
 	}
@@ -73,7 +74,7 @@ func TestStreamsCarryWhatDatagramsDoNot(t *testing.T) {
 		}
 		return true
 	})
-	to.path.Store(&Path{Known: true, UDPOut: true})
+	to.path.Store(&delivery.Path{Known: true, UDPOut: true})
 	if a.Limit(2) != MaxDatagram || a.Send(2, big(MaxDatagram+1)) {
 		t.Error("a large message is taken that no stream can carry")
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind/internal/base/retry"
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/natsconn"
 )
 
@@ -95,7 +96,7 @@ func (m *Memberlist) checkFailed(to *member) {
 	case to.inconclusive.Add(1) < maxInconclusive:
 		to.checkAt.Store(time.Now().Add(pathBadEvery).UnixNano())
 	case slices.Contains(m.roster.reachable(), to):
-		m.lost(m.roster.gone(to.node.Name, time.Now()), PeerDead)
+		m.lost(m.roster.gone(to.node.Name, time.Now()), delivery.PeerDead)
 	}
 }
 
@@ -121,7 +122,7 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 		m.followUpGone(ctx, to, there, began)
 		return
 	case to.revived && !there:
-		m.lost(m.roster.gone(to.node.Name, time.Now()), PeerDead)
+		m.lost(m.roster.gone(to.node.Name, time.Now()), delivery.PeerDead)
 		return
 	}
 	path.Node, path.Name = to.peer.Node, to.peer.Name
@@ -175,8 +176,8 @@ func (m *Memberlist) followUpGone(ctx context.Context, to *member, isThere bool,
 }
 
 // Paths returns the latest result of the path check for each live member that has been checked.
-func (m *Memberlist) Paths() []Path {
-	var all []Path
+func (m *Memberlist) Paths() []delivery.Path {
+	var all []delivery.Path
 	for _, to := range m.roster.reachable() {
 		if p := to.path.Load(); p != nil {
 			all = append(all, *p)

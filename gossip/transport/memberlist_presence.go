@@ -15,6 +15,7 @@ import (
 
 	"rescind/internal/base/retry"
 	"rescind/internal/base/telemetry"
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/netpolicy"
 )
 
@@ -131,7 +132,7 @@ func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (net
 // seeksRoute reports whether the advertised address is only a guess, and no member is known to reach this node there.
 // Having members proves nothing, because they may have joined through another address of this host.
 func (m *Memberlist) seeksRoute() bool {
-	return m.followsSeeds() && !slices.ContainsFunc(m.Paths(), func(p Path) bool { return p.TCPIn || p.UDPIn })
+	return m.followsSeeds() && !slices.ContainsFunc(m.Paths(), func(p delivery.Path) bool { return p.TCPIn || p.UDPIn })
 }
 
 // pickAddress returns the address to advertise if the node has none.

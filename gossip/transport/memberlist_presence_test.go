@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -75,8 +76,8 @@ func TestAddressChanges(t *testing.T) {
 	awaitMembers(t, 1, moves, stays)
 	is("127.0.0.3")
 	listedAt := func(addr string) bool {
-		return slices.ContainsFunc(stays.Peers(), func(p Peer) bool {
-			return strings.HasPrefix(p.Address, addr) && p.State == PeerAlive
+		return slices.ContainsFunc(stays.Peers(), func(p delivery.Peer) bool {
+			return strings.HasPrefix(p.Address, addr) && p.State == delivery.PeerAlive
 		})
 	}
 	fixtures.Eventually(t, "it is a member at the new address, and only there", func() bool {

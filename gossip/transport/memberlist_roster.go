@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/protocol/fleet"
 )
 
@@ -49,7 +50,7 @@ func (r *roster) reportedGone() (reportedGone []*member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.all {
-		if m.peer.State != PeerAlive && m.peer.Node != 0 && !r.isReplaced(m) {
+		if m.peer.State != delivery.PeerAlive && m.peer.Node != 0 && !r.isReplaced(m) {
 			reportedGone = append(reportedGone, m)
 		}
 	}
@@ -60,7 +61,7 @@ func (r *roster) reportedGone() (reportedGone []*member) {
 func (r *roster) hasDied(m *member) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return m.peer.State == PeerDead
+	return m.peer.State == delivery.PeerDead
 }
 
 // isReplaced reports whether another live process has the same node ID or the same address as m.
@@ -79,13 +80,13 @@ func (r *roster) revive(gone *member, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	name := gone.node.Name
-	if r.all[name] != gone || gone.peer.State == PeerAlive || r.isReplaced(gone) {
+	if r.all[name] != gone || gone.peer.State == delivery.PeerAlive || r.isReplaced(gone) {
 		return false
 	}
 	delete(r.goodbyes, name)
 	r.seq++
 	m := &member{node: gone.node, addr: gone.addr, peer: gone.peer, seq: r.seq, revived: true}
-	m.peer.State, m.peer.Since = PeerAlive, now
+	m.peer.State, m.peer.Since = delivery.PeerAlive, now
 	r.all[name] = m
 	r.publish()
 	return true
@@ -94,7 +95,7 @@ func (r *roster) revive(gone *member, now time.Time) bool {
 // member is one process in memberlist's member table. Each process joins under its own memberlist name (see
 // uniqueName), so a restarted node is a new member, and the entry of its previous process times out.
 type member struct {
-	peer Peer // roster.mu guards State and Since. The other fields never change.
+	peer delivery.Peer // roster.mu guards State and Since. The other fields never change.
 	node *memberlist.Node
 	addr netip.AddrPort
 	seq  int64 // rises with each join; of two entries for one node, the higher is used (see roster.join)
@@ -102,16 +103,16 @@ type member struct {
 
 	revived bool // Memberlist considers the member gone, but it answered a connectivity test (see revive).
 
-	path         atomic.Pointer[Path] // the result of the latest path check, or nil
-	checkAt      atomic.Int64         // the time of the next path check, in Unix nanoseconds
-	inconclusive atomic.Int32         // the number of consecutive inconclusive checks
-	blocked      atomic.Int32         // the number of consecutive checks that found a path blocked
-	urgent       atomic.Bool          // The member was reported gone, and no check has started since.
+	path         atomic.Pointer[delivery.Path] // the result of the latest path check, or nil
+	checkAt      atomic.Int64                  // the time of the next path check, in Unix nanoseconds
+	inconclusive atomic.Int32                  // the number of consecutive inconclusive checks
+	blocked      atomic.Int32                  // the number of consecutive checks that found a path blocked
+	urgent       atomic.Bool                   // The member was reported gone, and no check has started since.
 }
 
 // end records that m has left or died. The report may be false, so end schedules a connectivity test (path check) to
 // verify it. The caller must hold roster.mu.
-func (m *member) end(state PeerState, now time.Time) {
+func (m *member) end(state delivery.PeerState, now time.Time) {
 	m.peer.State, m.peer.Since = state, now
 	m.checkAt.Store(now.Add(firstCheckDelay).UnixNano())
 	m.urgent.Store(true)
@@ -143,13 +144,13 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	ip, _ := netip.AddrFromSlice(node.Addr) // Memberlist has validated the address.
 	m := &member{
 		node: &node, addr: netip.AddrPortFrom(ip.Unmap(), node.Port),
-		peer: Peer{Node: id, Name: name, Address: node.Address(), State: PeerAlive, Since: now},
+		peer: delivery.Peer{Node: id, Name: name, Address: node.Address(), State: delivery.PeerAlive, Since: now},
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.prune(now)
 	if _, left := r.goodbyes[node.Name]; left {
-		m.peer.State = PeerLeft
+		m.peer.State = delivery.PeerLeft
 	}
 	old = r.all[node.Name]
 	r.seq++
@@ -165,14 +166,14 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 		mayBePredecessor := o.revived && o.peer.Node == id && o.addr == m.addr
 		return o.overlaps(m) && !mayBePredecessor
 	}
-	if old != nil && old.peer.State != PeerAlive && slices.ContainsFunc(r.reachable(), competes) {
+	if old != nil && old.peer.State != delivery.PeerAlive && slices.ContainsFunc(r.reachable(), competes) {
 		m.seq = -m.seq
 	}
 	r.all[node.Name] = m
-	takesOver := m.seq > 0 && m.peer.State == PeerAlive
+	takesOver := m.seq > 0 && m.peer.State == delivery.PeerAlive
 	for _, o := range r.all {
-		if takesOver && o.revived && o.peer.State == PeerAlive && o.overlaps(m) {
-			o.end(PeerDead, now) // The new process has taken over o's node ID or address.
+		if takesOver && o.revived && o.peer.State == delivery.PeerAlive && o.overlaps(m) {
+			o.end(delivery.PeerDead, now) // The new process has taken over o's node ID or address.
 			ended = append(ended, o)
 		}
 	}
@@ -193,21 +194,25 @@ func (r *roster) publishNewest(m *member) {
 }
 
 // gone marks a member as dead, unless it has announced that it leaves.
-func (r *roster) gone(name string, now time.Time) *member { return r.mark(name, PeerDead, now) }
+func (r *roster) gone(name string, now time.Time) *member {
+	return r.mark(name, delivery.PeerDead, now)
+}
 
 // goodbye marks a member as having left. The goodbye frame may arrive before or after memberlist reports the member
 // dead, and even before memberlist reports that it joined.
-func (r *roster) goodbye(name string, now time.Time) *member { return r.mark(name, PeerLeft, now) }
+func (r *roster) goodbye(name string, now time.Time) *member {
+	return r.mark(name, delivery.PeerLeft, now)
+}
 
 // mark sets the state of a member. It returns the member if the state changed, and nil otherwise.
-func (r *roster) mark(name string, state PeerState, now time.Time) *member {
+func (r *roster) mark(name string, state delivery.PeerState, now time.Time) *member {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m := r.all[name]
-	if state == PeerLeft && len(r.goodbyes) < maxMembers {
+	if state == delivery.PeerLeft && len(r.goodbyes) < maxMembers {
 		r.goodbyes[name] = now
 	}
-	if m == nil || m.peer.State == PeerLeft || m.peer.State == state {
+	if m == nil || m.peer.State == delivery.PeerLeft || m.peer.State == state {
 		return nil
 	}
 	m.end(state, now)
@@ -218,7 +223,7 @@ func (r *roster) mark(name string, state PeerState, now time.Time) *member {
 // prune removes the members that have been gone for longer than rememberGone. The caller must hold r.mu.
 func (r *roster) prune(now time.Time) {
 	for name, m := range r.all {
-		if m.peer.State != PeerAlive && now.Sub(m.peer.Since) > rememberGone {
+		if m.peer.State != delivery.PeerAlive && now.Sub(m.peer.Since) > rememberGone {
 			delete(r.all, name)
 		}
 	}
@@ -234,7 +239,7 @@ func (r *roster) prune(now time.Time) {
 func (r *roster) publish() {
 	alive := make([]*member, 0, len(r.all))
 	for _, m := range r.all {
-		if m.peer.State == PeerAlive {
+		if m.peer.State == delivery.PeerAlive {
 			alive = append(alive, m)
 		}
 	}
@@ -257,7 +262,7 @@ func (r *roster) has(a netip.Addr) bool {
 }
 
 // find returns the newest live member with the given node ID, or nil.
-func (r *roster) find(node Node) *member {
+func (r *roster) find(node delivery.Node) *member {
 	for _, m := range r.reachable() {
 		if m.peer.Node == node && node != 0 {
 			return m
@@ -267,18 +272,20 @@ func (r *roster) find(node Node) *member {
 }
 
 // peers returns all members, sorted by name. It omits a departed or dead member if its node is alive again.
-func (r *roster) peers(now time.Time) []Peer {
+func (r *roster) peers(now time.Time) []delivery.Peer {
 	r.mu.Lock()
 	r.prune(now)
-	peers := make([]Peer, 0, len(r.all))
-	back := make(map[Node]bool, len(r.all))
+	peers := make([]delivery.Peer, 0, len(r.all))
+	back := make(map[delivery.Node]bool, len(r.all))
 	for _, m := range r.all {
 		peers = append(peers, m.peer)
-		back[m.peer.Node] = back[m.peer.Node] || m.peer.State == PeerAlive
+		back[m.peer.Node] = back[m.peer.Node] || m.peer.State == delivery.PeerAlive
 	}
 	r.mu.Unlock()
-	peers = slices.DeleteFunc(peers, func(p Peer) bool { return p.State != PeerAlive && p.Node != 0 && back[p.Node] })
-	slices.SortFunc(peers, func(a, b Peer) int {
+	peers = slices.DeleteFunc(peers, func(p delivery.Peer) bool {
+		return p.State != delivery.PeerAlive && p.Node != 0 && back[p.Node]
+	})
+	slices.SortFunc(peers, func(a, b delivery.Peer) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Address, b.Address))
 	})
 	return peers
@@ -290,7 +297,7 @@ func (r *roster) leave() (known []*member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.all {
-		if m.peer.State != PeerLeft {
+		if m.peer.State != delivery.PeerLeft {
 			known = append(known, m)
 		}
 	}

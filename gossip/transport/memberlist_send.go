@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"rescind/internal/base/telemetry"
+	"rescind/internal/network/delivery"
 )
 
 // Broadcast sends msg to all other members that are known to be alive. It never blocks. If a queue is full, the
@@ -31,7 +32,7 @@ func (m *Memberlist) Broadcast(msg []byte) {
 // Send sends msg to one member. It never blocks. It returns false if the member is not known to be alive, the
 // message is too large for it, the queue is full or the write fails. A true result does not guarantee delivery. The
 // caller must not modify msg afterwards.
-func (m *Memberlist) Send(to Node, msg []byte) bool {
+func (m *Memberlist) Send(to delivery.Node, msg []byte) bool {
 	if m.closing.Load() || !sendable(msg) {
 		m.counters.drop(1)
 		return false

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
 )
@@ -23,7 +24,7 @@ type peerNode struct {
 	in inbox
 }
 
-func startGossip(t *testing.T, id Node, change func(*MemberlistConfig), join ...string) peerNode {
+func startGossip(t *testing.T, id delivery.Node, change func(*MemberlistConfig), join ...string) peerNode {
 	t.Helper()
 	in := newInbox()
 	cfg := MemberlistConfig{
@@ -53,7 +54,7 @@ func awaitMembers(t *testing.T, n int, nodes ...peerNode) {
 	}
 }
 
-func awaitState(t *testing.T, at peerNode, of Node, state PeerState) {
+func awaitState(t *testing.T, at peerNode, of delivery.Node, state delivery.PeerState) {
 	t.Helper()
 	fixtures.Eventually(t, of.String()+" seen "+string(state), func() bool {
 		for _, p := range at.Peers() {
@@ -70,7 +71,7 @@ func TestMemberlistDelivers(t *testing.T) {
 	b := startGossip(t, 2, nil, a.Addr())
 	c := startGossip(t, 3, nil, a.Addr())
 	awaitMembers(t, 2, a, b, c)
-	for _, size := range []int{1, MaxDatagram, MaxDatagram + 1, 300_000, MaxMessage} {
+	for _, size := range []int{1, MaxDatagram, MaxDatagram + 1, 300_000, delivery.MaxMessage} {
 		msg := big(size)
 		a.Broadcast(msg)
 		b.in.await(t, msg)
@@ -88,7 +89,7 @@ func TestMemberlistDelivers(t *testing.T) {
 	}
 	fixtures.Eventually(t, "what was sent is counted", func() bool {
 		s := a.Status()
-		return s.Sent == 10 && s.SentBytes == 2*(1+2*MaxDatagram+1+300_000+MaxMessage)
+		return s.Sent == 10 && s.SentBytes == 2*(1+2*MaxDatagram+1+300_000+delivery.MaxMessage)
 	})
 	s := c.Status()
 	if !s.Connected || s.Name != "gossip" || s.Received != 10 || s.Dropped != 0 || s.Errors != 0 {
@@ -102,7 +103,7 @@ func TestMemberlistStartsAtOnce(t *testing.T) {
 	seed := startGossip(t, 1, nil)
 	members := []peerNode{seed}
 	for i := range 9 {
-		members = append(members, startGossip(t, Node(i+2), nil, seed.Addr()))
+		members = append(members, startGossip(t, delivery.Node(i+2), nil, seed.Addr()))
 	}
 	awaitMembers(t, 9, members...)
 }
@@ -113,7 +114,8 @@ func TestMemberlistPeers(t *testing.T) {
 	b := startGossip(t, 0xfedcba9876543210, func(c *MemberlistConfig) { c.Name = "b" }, a.Addr())
 	awaitMembers(t, 1, a, b)
 	p := a.Peers()[0]
-	if p.Node != 0xfedcba9876543210 || p.Name != "b" || p.Address != b.Addr() || p.State != PeerAlive || p.Since.IsZero() {
+	if p.Node != 0xfedcba9876543210 || p.Name != "b" || p.Address != b.Addr() ||
+		p.State != delivery.PeerAlive || p.Since.IsZero() {
 		t.Errorf("peer is %+v", p)
 	}
 	fixtures.Eventually(t, "OnChange is called", func() bool { return changes.Load() == 1 })
@@ -132,7 +134,7 @@ func TestMemberlistLeaves(t *testing.T) {
 	}
 	for _, other := range []peerNode{a, b} {
 		other.in.await(t, last)
-		awaitState(t, other, 3, PeerLeft)
+		awaitState(t, other, 3, delivery.PeerLeft)
 		awaitMembers(t, 1, other)
 		if other.Send(3, []byte("x")) {
 			t.Error("sent to a member that left")
@@ -157,8 +159,8 @@ func TestMemberlistKilled(t *testing.T) {
 		a.Broadcast(big(size))
 		b.in.await(t, big(size))
 	}
-	awaitState(t, a, 3, PeerDead)
-	awaitState(t, b, 3, PeerDead)
+	awaitState(t, a, 3, delivery.PeerDead)
+	awaitState(t, b, 3, delivery.PeerDead)
 	for _, size := range []int{11, 5001} {
 		a.Broadcast(big(size))
 		b.in.await(t, big(size))
@@ -186,7 +188,7 @@ func TestMemberlistRestartsElsewhere(t *testing.T) {
 	again.in.await(t, []byte("welcome back"))
 	fixtures.Eventually(t, "the old process is forgotten", func() bool {
 		peers := a.Peers()
-		return len(peers) == 1 && peers[0].State == PeerAlive
+		return len(peers) == 1 && peers[0].State == delivery.PeerAlive
 	})
 }
 

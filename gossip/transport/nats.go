@@ -15,6 +15,7 @@ import (
 	"rescind/internal/base/retry"
 	"rescind/internal/base/secret"
 	"rescind/internal/base/telemetry"
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/natsconn"
 )
 
@@ -40,7 +41,7 @@ type NATSConfig struct {
 	Name string
 
 	// Node is this node's ID, which other members pass to Send to reach it.
-	Node Node
+	Node delivery.Node
 
 	// InProcess, if not nil, is a server in this process, which is used instead of URL. See package embedded.
 	InProcess nats.InProcessConnProvider
@@ -50,7 +51,7 @@ type NATSConfig struct {
 	MaxPending int
 
 	// Handler receives the incoming messages. It is required.
-	Handler Handler
+	Handler delivery.Handler
 
 	// Logger receives messages for operators. nil means slog.Default().
 	Logger *slog.Logger
@@ -165,7 +166,7 @@ func NewNATS(cfg NATSConfig) (*NATS, error) {
 func (n *NATS) Name() string { return "nats" }
 
 // Peers returns nil, because NATS does not report the other members.
-func (n *NATS) Peers() []Peer { return nil }
+func (n *NATS) Peers() []delivery.Peer { return nil }
 
 // Broadcast publishes msg to all other members. It never blocks. If the queue is full or there is no connection,
 // the message is dropped and counted. The caller must not modify msg afterwards.
@@ -174,7 +175,7 @@ func (n *NATS) Broadcast(msg []byte) { n.enqueue(n.all, msg) }
 // Send publishes msg to one member. It never blocks. It returns false if there is no connection, the message is too
 // large for the server, or the queue is full. A true result does not mean that the member exists. The caller must
 // not modify msg afterwards.
-func (n *NATS) Send(to Node, msg []byte) bool {
+func (n *NATS) Send(to delivery.Node, msg []byte) bool {
 	return n.enqueue(n.cfg.subjectOf(to), msg)
 }
 
@@ -232,16 +233,16 @@ func (n *NATS) publishOne(p publication) {
 
 // Limit returns the server's current size limit for a message in bytes, or 0 while there is no connection. The
 // limit is the same for all members.
-func (n *NATS) Limit(Node) int {
+func (n *NATS) Limit(delivery.Node) int {
 	if !n.link.up.Load() {
 		return 0
 	}
-	return int(min(n.link.maxPayload.Load(), MaxMessage))
+	return int(min(n.link.maxPayload.Load(), delivery.MaxMessage))
 }
 
 // Status returns the transport's condition.
-func (n *NATS) Status() Status {
-	s := Status{
+func (n *NATS) Status() delivery.Status {
+	s := delivery.Status{
 		Name: n.Name(), Connected: n.isWorking(),
 		Alone:   n.link.quiet() && n.probes.broken.Load() == nil && n.counters.receivedMessages.Load() == 0,
 		Overrun: n.overrun(), Largest: n.Limit(0),

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
@@ -145,7 +146,7 @@ func TestNATSWithoutLogin(t *testing.T) {
 			}
 			t.Run(d.Name+", "+name, func(t *testing.T) {
 				n := startNATS(t, d.URL(), 1, c.change)
-				var s Status
+				var s delivery.Status
 				fixtures.Eventually(t, "it is told", func() bool {
 					s = n.Status() // If the server's error is lost, the setting is named as a possible cause.
 					return s.Refusal != "" || strings.Contains(s.LastError, c.want)

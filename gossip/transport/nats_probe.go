@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind/internal/base/retry"
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/natsconn"
 )
 
@@ -48,9 +49,9 @@ type probes struct {
 	wake   chan struct{}            // signals a change of the connection; has capacity 1
 }
 
-// Grants returns the permissions that a node needs for the NATS transport, in the syntax of a NATS server's
+// grantsOf returns the permissions that a node needs for the NATS transport, in the syntax of a NATS server's
 // configuration.
-func Grants(cluster string, node Node) string {
+func grantsOf(cluster string, node delivery.Node) string {
 	return fmt.Sprintf("publish: [%q, %q], subscribe: [%q, %q]",
 		subjectAll(cluster), "rescind."+subjectToken(cluster)+".node.*", subjectAll(cluster), subjectNode(cluster, node))
 }
@@ -61,7 +62,7 @@ func (n *NATS) receiveProbe(msg []byte) bool {
 		return false
 	}
 	kind := msg[probeSize-1]
-	if Node(binary.BigEndian.Uint64(msg[1:])) == n.cfg.Node && kind < numProbes {
+	if delivery.Node(binary.BigEndian.Uint64(msg[1:])) == n.cfg.Node && kind < numProbes {
 		n.probes.heard[kind].Store(binary.BigEndian.Uint64(msg[9:]))
 	}
 	return true
@@ -180,7 +181,7 @@ func (n *NATS) useSubjects(conn *nats.Conn) error {
 	return nil
 }
 
-func probeMessage(from Node, number uint64, index byte) []byte {
+func probeMessage(from delivery.Node, number uint64, index byte) []byte {
 	msg := binary.BigEndian.AppendUint64([]byte{probeMark}, uint64(from))
 	msg = binary.BigEndian.AppendUint64(msg, number)
 	return append(msg, index)

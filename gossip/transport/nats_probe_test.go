@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -64,17 +65,17 @@ func TestNATSProvesItsSubjects(t *testing.T) {
 	}
 }
 
-// The permissions that Grants lists suffice for the probes and for messages on both subjects.
+// The permissions that grantsOf lists suffice for the probes and for messages on both subjects.
 func TestNATSRights(t *testing.T) {
-	user := func(node Node) *server.User {
+	user := func(node delivery.Node) *server.User {
 		return &server.User{Username: node.String(), Password: "secret", Permissions: &server.Permissions{
 			Publish:   &server.SubjectPermission{Allow: []string{"rescind.prod.all", "rescind.prod.node.*"}},
 			Subscribe: &server.SubjectPermission{Allow: []string{"rescind.prod.all", subjectNode("prod", node)}},
 		}}
 	}
 	for _, subject := range slices.Concat(user(1).Permissions.Publish.Allow, user(1).Permissions.Subscribe.Allow) {
-		if !strings.Contains(Grants("prod", 1), `"`+subject+`"`) {
-			t.Errorf("Grants does not list %s", subject)
+		if !strings.Contains(grantsOf("prod", 1), `"`+subject+`"`) {
+			t.Errorf("grantsOf does not list %s", subject)
 		}
 	}
 	s, err := server.NewServer(&server.Options{
@@ -88,7 +89,7 @@ func TestNATSRights(t *testing.T) {
 	if !s.ReadyForConnections(patience) {
 		t.Fatal("the server does not start")
 	}
-	join := func(id Node) natsNode {
+	join := func(id delivery.Node) natsNode {
 		return startNATS(t, strings.Replace(s.ClientURL(), "nats://", "nats://"+id.String()+":secret@", 1), id, nil)
 	}
 	a, b := join(1), join(2)

@@ -1,10 +1,14 @@
 package transport
 
-import "fmt"
+import (
+	"fmt"
+
+	"rescind/internal/network/delivery"
+)
 
 func subjectAll(cluster string) string { return "rescind." + subjectToken(cluster) + ".all" }
 
-func subjectNode(cluster string, node Node) string {
+func subjectNode(cluster string, node delivery.Node) string {
 	return "rescind." + subjectToken(cluster) + ".node." + node.String()
 }
 
@@ -22,17 +26,17 @@ func (c *NATSConfig) broadcastSubject() string {
 }
 
 // subjectOf returns the subject on which only the given node listens.
-func (c *NATSConfig) subjectOf(node Node) string {
+func (c *NATSConfig) subjectOf(node delivery.Node) string {
 	if c.Group == "" {
 		return subjectNode(c.Cluster, node)
 	}
 	return subjectInGroup(c.Cluster, c.Group, node.String())
 }
 
-// grants is like [Grants], for a node that may be in a group.
+// grants is like grantsOf, for a node that may be in a group.
 func (c *NATSConfig) grants() string {
 	if c.Group == "" {
-		return Grants(c.Cluster, c.Node)
+		return grantsOf(c.Cluster, c.Node)
 	}
 	return fmt.Sprintf("publish: [%[1]q], subscribe: [%[1]q]", "rescind."+subjectToken(c.Cluster)+".node.*")
 }

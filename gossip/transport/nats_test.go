@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/embedded"
 	"rescind/internal/testing/fixtures"
 )
@@ -30,7 +31,7 @@ type natsNode struct {
 	in inbox
 }
 
-func startNATS(t *testing.T, url string, id Node, change func(*NATSConfig)) natsNode {
+func startNATS(t *testing.T, url string, id delivery.Node, change func(*NATSConfig)) natsNode {
 	t.Helper()
 	in := newInbox()
 	cfg := NATSConfig{Cluster: "prod", URL: url, Name: id.String(), Node: id, Handler: in.handle, Logger: quiet}
@@ -50,7 +51,7 @@ func TestNATSDelivers(t *testing.T) {
 	url := startServer(t, "127.0.0.1:0").ClientURL()
 	a, b, c := startNATS(t, url, 1, nil), startNATS(t, url, 2, nil), startNATS(t, url, 3, nil)
 	outsider := startNATS(t, url, 2, func(c *NATSConfig) { c.Cluster = "prod.all" })
-	for _, size := range []int{1, 1200, MaxMessage} {
+	for _, size := range []int{1, 1200, delivery.MaxMessage} {
 		msg := big(size)
 		a.Broadcast(msg)
 		b.in.await(t, msg)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/natsconn"
 )
 
@@ -99,7 +100,7 @@ func FuzzParseMetadata(f *testing.F) {
 	})
 }
 
-func listed(name string, node Node, port uint16) *memberlist.Node {
+func listed(name string, node delivery.Node, port uint16) *memberlist.Node {
 	return &memberlist.Node{Name: name, Addr: net.IPv4(127, 0, 0, 1), Port: port, Meta: appendMetadata(nil, node, name)}
 }
 
@@ -186,7 +187,7 @@ func TestStreamsKeepMembersApart(t *testing.T) {
 	if !s.push(good, []byte("x")) || <-sent != "good" {
 		t.Error("a stuck member holds up another")
 	}
-	if big := make([]byte, MaxMessage); fill(s, good, big) > maxLaneBytes/MaxMessage+100 {
+	if big := make([]byte, delivery.MaxMessage); fill(s, good, big) > maxLaneBytes/delivery.MaxMessage+100 {
 		t.Error("a lane is not bounded in bytes")
 	}
 	close(stuck)
@@ -245,7 +246,7 @@ func TestQueueFullIsCounted(t *testing.T) {
 		m.Broadcast([]byte("x"))
 	}
 	m.Broadcast(nil)
-	m.Broadcast(make([]byte, MaxMessage+1))
+	m.Broadcast(make([]byte, delivery.MaxMessage+1))
 	if got := m.counters.dropped.Load(); got != 4 {
 		t.Errorf("%d dropped; want 4", got)
 	}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rescind/internal/base/retry"
+	"rescind/internal/network/delivery"
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/protocol/survey"
 )
@@ -65,7 +66,7 @@ func (n *NATS) Server() uint32 { return n.link.serverID.Load() }
 func (m *Memberlist) Survey(ctx context.Context, reached, missing []survey.Origin) survey.Survey {
 	s := survey.Survey{Seeds: m.lookUpSeeds(ctx), Sightings: map[string]survey.Sighting{}}
 	self, peers := survey.Origin(m.cfg.Node), m.Peers()
-	slices.SortFunc(peers, func(a, b Peer) int { return a.Since.Compare(b.Since) })
+	slices.SortFunc(peers, func(a, b delivery.Peer) int { return a.Since.Compare(b.Since) })
 	s.Addresses = m.addresses.locate(slices.Concat(reached, missing), peers)
 	s.Addresses[self] = m.Advertised()
 	for o, address := range s.Addresses {
@@ -93,7 +94,7 @@ func (m *Memberlist) Survey(ctx context.Context, reached, missing []survey.Origi
 	for i, address := range targets {
 		for _, p := range peers {
 			if p.Address == address { // The latest entry wins.
-				seen[i].HadMember, seen[i].Goodbye = true, p.State == PeerLeft
+				seen[i].HadMember, seen[i].Goodbye = true, p.State == delivery.PeerLeft
 			}
 		}
 		s.Sightings[address] = seen[i]
@@ -115,7 +116,7 @@ type addressBook struct {
 }
 
 // locate returns the last known addresses of the given nodes, and forgets all others. peers is sorted by Peer.Since.
-func (b *addressBook) locate(nodes []survey.Origin, peers []Peer) map[survey.Origin]string {
+func (b *addressBook) locate(nodes []survey.Origin, peers []delivery.Peer) map[survey.Origin]string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.last == nil {
@@ -176,7 +177,7 @@ func (m *Memberlist) sight(ctx context.Context, address string) survey.Sighting 
 }
 
 // askWho connects to the address, and asks which node is there.
-func (m *Memberlist) askWho(ctx context.Context, address string) (survey.Response, Node) {
+func (m *Memberlist) askWho(ctx context.Context, address string) (survey.Response, delivery.Node) {
 	ctx, cancel := context.WithTimeout(ctx, sightTimeout)
 	defer cancel()
 	conn, err := m.pathDial(ctx, address)

@@ -18,14 +18,14 @@ const (
 )
 
 var (
-	errTooLarge = fmt.Errorf("message is empty or larger than %d bytes", MaxMessage)
+	errTooLarge = fmt.Errorf("message is empty or larger than %d bytes", delivery.MaxMessage)
 )
 
 // sendable reports whether msg has a size that transports accept. It rejects empty messages, because Sealer.Seal
 // returns nil when its input is too large.
-func sendable(msg []byte) bool { return len(msg) > 0 && len(msg) <= MaxMessage }
+func sendable(msg []byte) bool { return len(msg) > 0 && len(msg) <= delivery.MaxMessage }
 
-func checkMembership(cluster, name string, handler Handler) error {
+func checkMembership(cluster, name string, handler delivery.Handler) error {
 	switch {
 	case cluster == "":
 		return errors.New("the cluster's name is empty")
@@ -42,7 +42,7 @@ func checkMembership(cluster, name string, handler Handler) error {
 // gate stops calls to the handler once the transport is closed. It is needed because memberlist and the NATS client
 // both have goroutines that briefly outlive their shutdown.
 type gate struct {
-	handler  Handler
+	handler  delivery.Handler
 	counters *counters
 
 	mu   sync.RWMutex // mu is read-locked while the handler runs.

@@ -14,7 +14,7 @@ import (
 	"rescind/filter"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/gossip/transport"
+	"rescind/internal/network/seal"
 	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/backup"
 	"rescind/internal/testing/fixtures"
@@ -38,7 +38,7 @@ func firstReleaseBackup(t *testing.T, used, revoked rescind.Token) *bytes.Buffer
 	sub, _ := set.LegacyDigest(rescind.Key{Scope: rescind.ScopeSub, Issuer: revoked.Issuer, ID: revoked.Subject})
 	set.Merge(rescind.Record{Digest: jti, IssuedBefore: rescind.Use{At: 1}.IssuedBefore(), ExpiresAt: used.ExpiresAt})
 	set.Merge(rescind.Record{Digest: sub, IssuedBefore: revoked.IssuedAt, ExpiresAt: revoked.ExpiresAt})
-	sealer, err := transport.NewSealer(keys.Derive(legacySecret, "backup"), "c")
+	sealer, err := seal.NewSealer(keys.Derive(legacySecret, "backup"), "c")
 	if err != nil {
 		t.Fatal(err)
 	}

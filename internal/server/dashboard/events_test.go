@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/server/diagnosis"
 )
@@ -62,7 +62,7 @@ func TestWhatDiffersIsListed(t *testing.T) {
 	var e events
 	st := cluster.Status{
 		Ready: true, Members: []cluster.Member{{Name: "b", Origin: "1", State: cluster.MemberAlive}},
-		Transports: []transport.Status{{Name: "nats", Connected: true}},
+		Transports: []delivery.Status{{Name: "nats", Connected: true}},
 	}
 	now := time.Unix(1_800_000_000, 0)
 	e.compare(now, st, []diagnosis.Problem{{Name: "old", What: "an old problem"}})
@@ -72,7 +72,7 @@ func TestWhatDiffersIsListed(t *testing.T) {
 	}
 	next := cluster.Status{
 		Members: []cluster.Member{{Name: "b", Origin: "1", State: cluster.MemberUnreachable},
-			{Name: "c", Origin: "2", State: cluster.MemberAlive}}, Transports: []transport.Status{{Name: "nats"}},
+			{Name: "c", Origin: "2", State: cluster.MemberAlive}}, Transports: []delivery.Status{{Name: "nats"}},
 	}
 	e.compare(now, next, []diagnosis.Problem{
 		{Name: "new", What: "a new problem"}, {Name: "new", What: "another of the kind"},

@@ -9,8 +9,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/gossip/transport"
 	"rescind/internal/base/telemetry"
+	"rescind/internal/network/delivery"
 	"rescind/internal/server/diagnosis"
 )
 
@@ -74,7 +74,7 @@ type state struct {
 	Matrix     matrix
 	Scopes     []scopeRow
 	Suspended  int // the number of suspended users; -1 if the node cannot count them
-	Transports []transport.Status
+	Transports []delivery.Status
 	Events     []event
 
 	Window, Distribution, Rates, Staleness chart

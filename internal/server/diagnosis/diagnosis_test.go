@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 )
 
 // healthy is a node of three, with nothing wrong.
@@ -25,7 +25,7 @@ func healthy() View {
 			},
 			{Name: "b", State: cluster.MemberLeft},
 		},
-		Transports: []transport.Status{{Name: "gossip", Connected: true, Members: 2}, {Name: "nats", Connected: true}},
+		Transports: []delivery.Status{{Name: "gossip", Connected: true, Members: 2}, {Name: "nats", Connected: true}},
 		Counters: cluster.Counters{
 			Revoked: 5, Applied: 5, Commits: 4, Refused: 3, Healed: 2, DoubleUses: 1, Dropped: 9,
 		},

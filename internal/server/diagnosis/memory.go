@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"rescind/cluster"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 )
 
 // ofReplica returns the problems of a node that keeps its list in memory. Such a node's peers come and go, it has no
@@ -46,7 +46,7 @@ func (v View) withLivePeers() (_ View, unreachable []string) {
 	}
 	v.Transports = slices.Clone(v.Transports)
 	for i, t := range v.Transports {
-		v.Transports[i].Paths = slices.DeleteFunc(slices.Clone(t.Paths), func(p transport.Path) bool {
+		v.Transports[i].Paths = slices.DeleteFunc(slices.Clone(t.Paths), func(p delivery.Path) bool {
 			return !alive[p.Name]
 		})
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind/cluster"
-	"rescind/gossip/transport"
+	"rescind/internal/network/delivery"
 )
 
 func TestReplicasMayComeAndGo(t *testing.T) {
@@ -18,7 +18,7 @@ func TestReplicasMayComeAndGo(t *testing.T) {
 		{Name: "b", State: cluster.MemberUnreachable},
 		{Name: "c", State: cluster.MemberLeft},
 	}
-	v.Transports = []transport.Status{{Name: "gossip", Paths: []transport.Path{{Name: "b", Known: true}}}}
+	v.Transports = []delivery.Status{{Name: "gossip", Paths: []delivery.Path{{Name: "b", Known: true}}}}
 	if found := Problems(v); len(found) != 1 || found[0].Name != "member-silent" || found[0].Severity != Notice {
 		t.Errorf("the last replica reports %+v, want one notice", found)
 	}

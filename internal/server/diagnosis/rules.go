@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/gossip/transport"
 	"rescind/internal/base/telemetry"
+	"rescind/internal/network/delivery"
 )
 
 func readiness(v View) []Problem {
@@ -222,7 +222,7 @@ func transports(v View) (found []Problem) {
 }
 
 // halfPaths reports members for which UDP or TCP is blocked in some direction.
-func halfPaths(paths []transport.Path) (found []Problem) {
+func halfPaths(paths []delivery.Path) (found []Problem) {
 	for _, p := range paths {
 		if !p.Known || p.Works() || len(found) == maxMembers {
 			continue

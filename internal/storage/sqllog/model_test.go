@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/transport"
 	"rescind/internal/base/retry"
+	"rescind/internal/network/seal"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqldb"
 	"rescind/internal/testing/sqlmodel"
@@ -265,7 +265,7 @@ func (w *world) tryStart(keys int, beforeLoad ...func(*node)) (*node, error) {
 		Steady:  func() time.Duration { return time.Hour + time.Since(w.began) + time.Duration(n.skipped.Load()) },
 	}
 	for i := range keys {
-		sealer, _ := transport.NewSealer([32]byte{byte(i)}, "test")
+		sealer, _ := seal.NewSealer([32]byte{byte(i)}, "test")
 		cfg.Keys = append(cfg.Keys, sealer)
 	}
 	n.Log = open(cfg, n)

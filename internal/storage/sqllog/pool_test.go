@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/transport"
+	"rescind/internal/network/seal"
 	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/sqlmodel"
@@ -26,7 +26,7 @@ func TestModelServesAPool(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			sealer, _ := transport.NewSealer([32]byte(setup.StoredKey), "test")
+			sealer, _ := seal.NewSealer([32]byte(setup.StoredKey), "test")
 			l := Open(Config{
 				DB:       db,
 				Cluster:  "test",

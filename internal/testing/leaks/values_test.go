@@ -31,6 +31,7 @@ import (
 	"rescind/guard/sessions"
 	"rescind/guard/sqlguard"
 	"rescind/internal/network/natsconn"
+	"rescind/internal/network/seal"
 	"rescind/internal/protocol/identity"
 	"rescind/internal/protocol/keys"
 	"rescind/internal/server/access"
@@ -346,7 +347,7 @@ func (b *bed) transports() []any {
 	cfg := gossip.Config{Origin: gossip.Origin(key.Origin()), Key: key}
 	return []any{
 		members, nats, b.natsLogin().New(), &key, &cfg, gossip.New(cfg, 0, 0),
-		must(transport.NewSealer([32]byte(b.plant("a sealer's key")), "shop"))(t),
-		must(transport.NewRing("shop", [][32]byte{[32]byte(b.plant("a ring's key"))}))(t),
+		must(seal.NewSealer([32]byte(b.plant("a sealer's key")), "shop"))(t),
+		must(seal.NewRing("shop", [][32]byte{[32]byte(b.plant("a ring's key"))}))(t),
 	}
 }
