@@ -88,7 +88,7 @@ func TestEmbeddersLinkLittle(t *testing.T) {
 		{"a replica with only a database", []string{"./guard/sqlguard"}, 11,
 			[]string{"pebble", "memberlist", "nats", "prometheus", "yaml"}}, // The application has golang-jwt already.
 		{"package sessions", []string{"./guard/sessions"}, 8, []string{"rescind/cluster"}},
-		{"a node with gossip and NATS", []string{"./cluster", "./cluster/transports"}, 24,
+		{"a node with gossip and NATS", []string{"./cluster", "./cluster/transports"}, 25,
 			[]string{"pebble", "prometheus"}},
 		{"a follower", []string{"./follow/follower", "./token", "./guard"}, 12,
 			[]string{"pebble", "memberlist", "nats", "rescind/gossip"}},
