@@ -29,6 +29,9 @@ type Drivers struct {
 	OpenMemberlist func(e delivery.Endpoint, o delivery.MemberlistOptions) (delivery.Memberlist, error)
 	OpenNATS       func(e delivery.Endpoint, url string, c *NATS) (delivery.NATSClient, error)
 
+	// NATSURL is the default of NATS.URL.
+	NATSURL string
+
 	// CheckNATS returns an error if the URL and the credentials in c cannot be used together.
 	CheckNATS func(c *NATS) error
 

@@ -27,7 +27,7 @@ import (
 // then the node's end ends the streams.
 func ExampleNode_Shutdown() {
 	ctx := context.Background()
-	node, sessions, verifier, done := open(cluster.Config{Drivers: drivers.All})
+	node, sessions, verifier, done := open(cluster.Config{})
 	defer done()
 	events := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.NewResponseController(w).Flush()
@@ -50,7 +50,7 @@ func ExampleNode_Shutdown() {
 
 // The metrics of node, verifier and issuer go into the program's own registry.
 func Example_metrics() {
-	node, sessions, verifier, done := open(cluster.Config{Drivers: drivers.All})
+	node, sessions, verifier, done := open(cluster.Config{})
 	defer done()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(metrics.OfNode(node), tokenmetrics.OfVerifier(verifier), tokenmetrics.OfIssuer(sessions.Stats))
@@ -73,7 +73,7 @@ func Example_metrics() {
 // A follower keeps nothing. The version of a receipt lets it wait for a logout made elsewhere.
 func ExampleFollowers() {
 	ctx := context.Background()
-	member, sessions, verifier, done := open(cluster.Config{Drivers: drivers.All, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}})
+	member, sessions, verifier, done := open(cluster.Config{Followers: &cluster.Followers{Listen: "127.0.0.1:0"}})
 	defer done()
 	pod := must(follower.Open(ctx, follower.Config{
 		Parents: []string{member.FollowAddr()}, Policy: follower.Policy{VersionWait: time.Minute},
@@ -90,6 +90,7 @@ func ExampleFollowers() {
 // open does what the package's first example shows.
 func open(c cluster.Config) (_ *cluster.Node, _ *issuer.Issuer, _ *token.Verifier, done func()) {
 	c.DataDir, c.Logger = must(os.MkdirTemp("", "rescind")), slog.New(slog.DiscardHandler)
+	c.Drivers = drivers.All
 	node := must(cluster.Open(context.Background(), c))
 	sessions := must(issuer.New(issuer.Config{
 		Issuer: "https://shop.example", Keys: must(signing.Generate()), Checker: node, Revoker: node,

@@ -51,7 +51,8 @@ func Example() {
 
 	// Join the cluster: returns loaded and synchronised.
 	node, err := cluster.Open(context.Background(), cluster.Config{
-		Drivers: drivers.All, Name: "api-1", DataDir: dir, Logger: slog.New(slog.DiscardHandler),
+		Drivers: drivers.All,
+		Name:    "api-1", DataDir: dir, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		log.Fatal(err)

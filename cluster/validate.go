@@ -43,6 +43,10 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Cluster == "" {
 		c.SQLSetup.IsUnnamed = true
 	}
+	if c.NATS != nil && c.NATS.URL == "" && c.Drivers.NATSURL != "" {
+		c.NATS = new(*c.NATS)
+		c.NATS.URL = c.Drivers.NATSURL
+	}
 	if c.Now == nil {
 		c.Now = time.Now
 	}

@@ -15,8 +15,8 @@ import (
 // All starts a node with any store and any transport. With the build tag rescind_nodisk, it refuses a data directory.
 var All = WithNATSTemplate(nil)
 
-// WithNATSTemplate is like [All], but the node's connections to NATS copy the options of template, unless it is nil.
-// The URL in the node's settings must name the template's servers.
+// WithNATSTemplate is like [All], but the node's connections to NATS copy the options of template; see
+// [transports.Drivers].
 func WithNATSTemplate(template *nats.Conn) cluster.Drivers {
 	streams := jetStream{template: template}
 	d := transports.Drivers(template)

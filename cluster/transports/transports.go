@@ -8,6 +8,9 @@
 package transports
 
 import (
+	"cmp"
+	"strings"
+
 	"github.com/nats-io/nats.go"
 
 	"rescind/cluster"
@@ -16,11 +19,14 @@ import (
 	"rescind/internal/network/natsconn"
 )
 
-// Drivers starts a node with any transport, and with its list in memory or in a database. The node's connection to NATS
-// copies the options of template, unless it is nil.
+// Drivers starts a node with any transport, and with its list in memory or in a database.
+//
+// template may be nil. Otherwise the node copies that connection's servers, credentials, TLS settings and dialer, so
+// Config.NATS can be an empty &cluster.NATS{}. The node opens a connection of its own, because it needs other buffers,
+// pings and handlers. It never sends over template, and does not close it.
 func Drivers(template *nats.Conn) cluster.Drivers {
 	d := natsDriver{template: template}
-	return cluster.Drivers{OpenMemberlist: openMemberlist, OpenNATS: d.openNATS, CheckNATS: d.checkNATS}
+	return cluster.Drivers{OpenMemberlist: openMemberlist, OpenNATS: d.openNATS, CheckNATS: d.checkNATS, NATSURL: d.url()}
 }
 
 type natsDriver struct{ template *nats.Conn }
@@ -46,6 +52,14 @@ func (d natsDriver) openNATS(e delivery.Endpoint, url string, c *cluster.NATS) (
 		return nil, err
 	}
 	return client, nil
+}
+
+// url returns the servers of the template, or "" if there is no template.
+func (d natsDriver) url() string {
+	if d.template == nil {
+		return ""
+	}
+	return cmp.Or(strings.Join(d.template.Opts.Servers, ","), d.template.Opts.Url, nats.DefaultURL)
 }
 
 func (d natsDriver) checkNATS(c *cluster.NATS) error { return NATSLogin(c, d.template).Check(c.URL) }

@@ -319,7 +319,8 @@ func (tr *trial) makeBackup() (err error) {
 		return err
 	}
 	earlier, err := cluster.Start(cluster.Config{
-		Drivers: drivers.All, Cluster: cfg.Cluster.Name, Name: "earlier", Key: key, DataDir: tr.file(tr.user),
+		Drivers: drivers.All,
+		Cluster: cfg.Cluster.Name, Name: "earlier", Key: key, DataDir: tr.file(tr.user),
 		Logger: slog.New(slog.DiscardHandler), EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {

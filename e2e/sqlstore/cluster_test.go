@@ -222,7 +222,8 @@ func TestDefaultGossipAddress(t *testing.T) {
 	advertisedAfter := func(commands string) string {
 		must(exec.Command("sh", "-ec", commands).Output())(t)
 		n := must(cluster.Start(cluster.Config{
-			Drivers: drivers.All, SQL: poolOf(t, "postgres://127.0.0.1:1/absent"), Key: clusterKey, Gossip: &cluster.Gossip{},
+			Drivers: drivers.All,
+			SQL:     poolOf(t, "postgres://127.0.0.1:1/absent"), Key: clusterKey, Gossip: &cluster.Gossip{},
 			Logger: new(logbook).logger(),
 		}))(t)
 		t.Cleanup(func() { n.Close() })

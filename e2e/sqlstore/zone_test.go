@@ -10,7 +10,7 @@ import (
 )
 
 // The database loses a confirmed logout that the survivor has only by gossip. Its author stays registered, says no
-// goodbye, and cannot reach the database any more. Package engine tests how soon a running survivor stores the logout.
+// goodbye, and cannot reach the database any more. Package cluster tests how soon a running survivor stores the logout.
 func TestStoppingSurvivorStoresALostLogout(t *testing.T) {
 	t.Parallel()
 	for name, others := range map[string]int{"small": 0, "large": fleet.LargeFrom} {

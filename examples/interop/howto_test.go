@@ -20,7 +20,6 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/cluster/drivers"
 	"rescind/internal/network/embedded"
 	"rescind/token/issuer"
 )
@@ -35,8 +34,7 @@ func TestBackends(t *testing.T) {
 				t.Skip(err)
 			}
 			s := newSiteWith(t, cluster.Config{
-				Drivers: drivers.All,
-				NATS:    &cluster.NATS{Embed: embedded.At("127.0.0.1:0")}, OneTime: &cluster.OneTime{Buckets: 1},
+				NATS: &cluster.NATS{Embed: embedded.At("127.0.0.1:0")}, OneTime: &cluster.OneTime{Buckets: 1},
 				JoinTimeout: 100 * time.Millisecond, // there is no peer to wait for
 				Name:        "only",
 				Members:     []string{"only"},

@@ -36,12 +36,13 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	t.Helper()
-	return newSiteWith(t, cluster.Config{Drivers: drivers.All})
+	return newSiteWith(t, cluster.Config{})
 }
 
 // newSiteWith starts a site whose node has the given settings and a new data directory.
 func newSiteWith(t *testing.T, config cluster.Config) *site {
 	t.Helper()
+	config.Drivers = drivers.All
 	config.DataDir = t.TempDir()
 	node, err := cluster.Open(t.Context(), config)
 	if err != nil {

@@ -38,7 +38,8 @@ func BenchmarkCachedCheck(b *testing.B) {
 			}
 			secret, log := []byte("q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1uXo5NiC0eTzWb"), slog.New(slog.DiscardHandler)
 			node, err := cluster.Open(b.Context(), cluster.Config{
-				Drivers: drivers.All, DataDir: b.TempDir(), Logger: log,
+				Drivers: drivers.All,
+				DataDir: b.TempDir(), Logger: log,
 				EmptyUntil: fixtures.EmptyUntil(),
 			})
 			check(err)

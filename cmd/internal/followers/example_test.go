@@ -18,7 +18,8 @@ func Example() {
 	dir, _ := os.MkdirTemp("", "rescind")
 	defer os.RemoveAll(dir)
 	member, err := cluster.Open(ctx, cluster.Config{
-		Drivers: drivers.All, DataDir: dir, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		Drivers: drivers.All,
+		DataDir: dir, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -98,7 +98,8 @@ func TestDecisionsSurviveBackupsAndRestarts(t *testing.T) {
 	t.Parallel()
 	member := func(dir string) *cluster.Node {
 		n := must(cluster.Open(t.Context(), cluster.Config{
-			Drivers: drivers.All, Name: "m", Key: secret, DataDir: dir, Logger: quiet,
+			Drivers: drivers.All,
+			Name:    "m", Key: secret, DataDir: dir, Logger: quiet,
 			EmptyUntil: fixtures.EmptyUntil(),
 		}))
 		t.Cleanup(func() { n.Close() })

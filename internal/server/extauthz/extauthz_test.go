@@ -54,7 +54,8 @@ func newRig(t testing.TB, options ...grpc.ServerOption) *rig {
 	t.Helper()
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
 	node, err := cluster.Open(t.Context(), cluster.Config{
-		Drivers: drivers.All, Name: "a", DataDir: t.TempDir(), Logger: quiet,
+		Drivers: drivers.All,
+		Name:    "a", DataDir: t.TempDir(), Logger: quiet,
 		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {

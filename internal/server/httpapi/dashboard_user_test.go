@@ -235,7 +235,8 @@ func TestTheFormsWithATokenThatADefaultRefuses(t *testing.T) {
 			t.Parallel()
 			log := slog.New(slog.DiscardHandler)
 			node, err := cluster.Open(t.Context(), cluster.Config{
-				Drivers: drivers.All, DataDir: t.TempDir(), EmptyUntil: c.emptyUntil, Logger: log,
+				Drivers: drivers.All,
+				DataDir: t.TempDir(), EmptyUntil: c.emptyUntil, Logger: log,
 			})
 			if err != nil {
 				t.Fatal(err)

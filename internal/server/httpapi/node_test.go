@@ -26,7 +26,8 @@ func TestOnARealNode(t *testing.T) {
 func testOnARealNode(t *testing.T) {
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
 	node, err := cluster.Open(t.Context(), cluster.Config{
-		Drivers: drivers.All, Name: "a", DataDir: t.TempDir(), Logger: quiet,
+		Drivers: drivers.All,
+		Name:    "a", DataDir: t.TempDir(), Logger: quiet,
 		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {

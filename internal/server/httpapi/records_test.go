@@ -38,7 +38,8 @@ func newRecordsRig(t *testing.T, only issuer.Only, clientRate float64) *recordsR
 	quiet := slog.New(slog.DiscardHandler)
 	node := must(cluster.Open(t.Context(),
 		cluster.Config{
-			Drivers: drivers.All, DataDir: t.TempDir(), Logger: quiet, MaxRevocations: smallList,
+			Drivers: drivers.All,
+			DataDir: t.TempDir(), Logger: quiet, MaxRevocations: smallList,
 			EmptyUntil: fixtures.EmptyUntil(),
 		}))
 	t.Cleanup(func() { node.Close() })

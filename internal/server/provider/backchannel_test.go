@@ -210,7 +210,8 @@ func TestBackchannelLogoutOnceInTheCluster(t *testing.T) {
 			g.Join = []string{nodes[0].GossipAddr()}
 		}
 		n, err := cluster.Start(cluster.Config{
-			Drivers: drivers.All, Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
+			Drivers: drivers.All,
+			Name:    string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
 			ServeStale: true, // Two disks are an open cluster.
 			Logger:     slog.New(slog.DiscardHandler),
 			EmptyUntil: fixtures.EmptyUntil(),

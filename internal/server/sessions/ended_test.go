@@ -273,7 +273,8 @@ func TestOldRefreshTokenOfTheOwnIssuerEndsNoLaterLogin(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx := t.Context()
 				node := must(cluster.Open(ctx, cluster.Config{
-					Drivers: drivers.All, DataDir: dir, Logger: quiet,
+					Drivers: drivers.All,
+					DataDir: dir, Logger: quiet,
 					EmptyUntil: fixtures.EmptyUntil(),
 				}))
 				defer node.Close()

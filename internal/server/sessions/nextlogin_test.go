@@ -22,7 +22,8 @@ func midSecond(t *testing.T, test func(*testing.T, *apitest.Rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(300 * time.Millisecond)
 		node := must(cluster.Open(t.Context(), cluster.Config{
-			Drivers: drivers.All, DataDir: dir, Logger: quiet,
+			Drivers: drivers.All,
+			DataDir: dir, Logger: quiet,
 			EmptyUntil: fixtures.EmptyUntil(),
 		}))
 		defer node.Close()

@@ -14,7 +14,8 @@ import (
 func BenchmarkList(b *testing.B) {
 	node, err := cluster.Open(b.Context(),
 		cluster.Config{
-			Drivers: drivers.All, Name: "a", DataDir: b.TempDir(), Logger: slog.New(slog.DiscardHandler),
+			Drivers: drivers.All,
+			Name:    "a", DataDir: b.TempDir(), Logger: slog.New(slog.DiscardHandler),
 			EmptyUntil: fixtures.EmptyUntil(),
 		})
 	if err != nil {

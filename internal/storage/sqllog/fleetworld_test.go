@@ -26,7 +26,7 @@ type fleetWorld struct {
 	heartbeats atomic.Int64
 }
 
-// replica drives a Core as package engine does.
+// replica drives a Core as package cluster does.
 type replica struct {
 	*node
 	fleet  *fleetWorld

@@ -98,13 +98,13 @@ type node struct {
 	*Log
 	world   *world
 	stop    func()        // stop aborts all work.
-	leave   func()        // leave stops the replica cleanly, as package engine does.
+	leave   func()        // leave stops the replica cleanly, as package cluster does.
 	hasRead chan struct{} // Each attempt to read the log sends a signal.
 
 	set   storetest.Set
 	ahead time.Duration // The expiry clock is this far ahead.
 
-	// onNews takes the merged records that the engine would pass on to followers. It is called with the world locked.
+	// onNews takes the merged records that a node would pass on to followers. It is called with the world locked.
 	onNews func([]rescind.Record)
 
 	blocksRenewals bool // Each renewal times out, as behind a lock.

@@ -9,7 +9,7 @@ import (
 	"rescind/internal/testing/storetest"
 )
 
-// receive takes records from a peer, as package engine does.
+// receive takes records from a peer, as package cluster does.
 func (n *node) receive(all []rescind.Record) {
 	n.Expect(all, func(d rescind.Digest) (held rescind.Record, isHeld bool) {
 		n.world.change(func() { held, isHeld = n.set[d] })

@@ -31,7 +31,8 @@ func NewCheckingRig(t *testing.T, header string) *Rig {
 	t.Helper()
 	node, err := cluster.Open(t.Context(),
 		cluster.Config{
-			Drivers: drivers.All, Name: "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+			Drivers: drivers.All,
+			Name:    "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 			EmptyUntil: fixtures.EmptyUntil(),
 		})
 	if err != nil {
@@ -138,7 +139,8 @@ func NewStatusListRig(t testing.TB, n interface {
 func NewSuspensionRig(t *testing.T, change ...func(*httpapi.Config)) (*Rig, *cluster.Node) {
 	t.Helper()
 	node, err := cluster.Open(t.Context(), cluster.Config{
-		Drivers: drivers.All, DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+		Drivers: drivers.All,
+		DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		EmptyUntil: fixtures.EmptyUntil(),
 	})
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"rescind/internal/storage/durable"
 )
 
-// BlankDisk is an engine.Disk that opens like a new data directory, accepts every write and stores nothing.
+// BlankDisk is a durable.Disk that opens like a new data directory, accepts every write and stores nothing.
 //
 // A member reads its disk only at its start. So a member on a BlankDisk follows all the rules of a member with a data
 // directory, and can serve followers, which a member in memory cannot. A test of a restart or of storage needs a real
