@@ -413,7 +413,7 @@ func TestGapInTheLog(t *testing.T) {
 		visit.SQLSetup.IsVisitor = true
 		command := awaitReady(t, startNode(t, visit))
 		for _, want := range []bool{true, false} {
-			if hadGap, err := CloseGap(t.Context(), command); hadGap != want || err != nil {
+			if hadGap, err := command.CloseGap(t.Context()); hadGap != want || err != nil {
 				t.Fatalf("CloseGap returns %t, %v; want %t", hadGap, err, want)
 			}
 		}

@@ -35,12 +35,12 @@ type IssuerSettings struct {
 // database. With any store, a member also sends them to its followers. A standby that verifies no tokens sends those
 // that the other members have recorded, so its owner must repeat the call to pass changes on. While the standby cannot
 // read them, it sends those that it has read last.
-func RecordSettings(ctx context.Context, n *Node, settings IssuerSettings) {
+func (n *Node) RecordSettings(ctx context.Context, settings IssuerSettings) {
 	n.backend.recordSettings(ctx, settings)
 }
 
 // SettingsReader returns a reader of the settings in the node's database, or nil if the node has no database.
-func SettingsReader(n *Node) issuerrow.Reader {
+func (n *Node) SettingsReader() issuerrow.Reader {
 	reader, _ := n.backend.(issuerrow.Reader)
 	return reader
 }

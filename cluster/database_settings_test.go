@@ -9,10 +9,10 @@ import (
 func TestTheSettingsOfAMemberThatListensForFollowersAreNotTentative(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		r := newDatabaseRig(t, 0)
-		RecordSettings(t.Context(), r.add(withGossip), untriedSettings("script"))
-		RecordSettings(t.Context(), r.add(followed), untriedSettings("login"))
+		r.add(withGossip).RecordSettings(t.Context(), untriedSettings("script"))
+		r.add(followed).RecordSettings(t.Context(), untriedSettings("login"))
 
-		rows := must(SettingsReader(r.nodes[0]).ReadSettings(t.Context())).Rows
+		rows := must(r.nodes[0].SettingsReader().ReadSettings(t.Context())).Rows
 		for issuer, want := range map[string]bool{"script": true, "login": false} {
 			row, isRecorded := issuerrow.Find(rows, issuer)
 			if !isRecorded || row.IsTentative() != want {

@@ -36,7 +36,7 @@ func (d *databaseBackend) load(
 
 // CloseGap is for a command that visits a database. If rows of the log are missing, CloseGap ends all tokens that have
 // been issued so far, and lets replicas start again. It reports whether there was such a gap.
-func CloseGap(ctx context.Context, n *Node) (hadGap bool, err error) {
+func (n *Node) CloseGap(ctx context.Context) (hadGap bool, err error) {
 	d, hasDatabase := n.backend.(*databaseBackend)
 	if !hasDatabase || !d.HasGap() {
 		return false, nil

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/internal/wire"
 )
 
 // A store starts cold if it becomes ready without meeting a holder of the list, whether it is new or restarts. The
@@ -14,7 +13,7 @@ import (
 // A list in memory that had started by that time disproves the assumption: the store has missed that list. This is the
 // one case in which the later of two start times wins among replicas.
 
-func (p *peer) coldStart() rescind.Millis { return wire.ColdStart(p.current.claims.latestHeartbeat()) }
+func (p *peer) coldStart() rescind.Millis { return p.current.claims.latestHeartbeat().ColdStart() }
 
 // misses reports whether the list with start and coldStart has missed the list whose start time is otherStart.
 func misses(start, coldStart, otherStart rescind.Millis) bool {

@@ -6,7 +6,6 @@ import (
 
 	"rescind"
 	"rescind/gossip/internal/count"
-	"rescind/gossip/internal/wire"
 	"rescind/internal/protocol/recordfmt"
 )
 
@@ -106,7 +105,7 @@ func (m *memoryMembership) hasMissedList(now time.Duration, p *peer) bool {
 func (m *memoryMembership) describe(b *Heartbeat) {
 	m.dynamicMembership.describe(b)
 	b.InMemory, b.ListStart, b.Standing = true, m.start, m.count.Standing()
-	wire.SetColdStart(b, m.coldStart)
+	b.SetColdStart(m.coldStart)
 }
 
 // observeHeartbeat schedules an anti-entropy round with a holder that is new or was unreachable. Such a holder may have

@@ -71,7 +71,7 @@ func (a *answerer) stepBatch(writer Origin, b *Batch) {
 	logged := c.logged[writer].Seq
 	a.ahead[writer].add(b, logged)
 
-	public, asks := wire.AsksFleet(b)
+	public, asks := b.AsksFleet()
 	if !asks {
 		return
 	}

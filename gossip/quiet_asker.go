@@ -101,14 +101,14 @@ func (a *asker) recentBatch() *Batch {
 	records, _ := own.slice(first, own.received)
 
 	b := &Batch{First: first, Head: own.head, Records: records}
-	wire.AskFleet(b, a.core.cfg.Key.Public())
+	b.AskFleet(a.core.cfg.Key.Public())
 	return b
 }
 
 // stepAck processes the acknowledgement of a batch.
 func (a *asker) stepAck(m Message, ack *Ack) {
 	c := a.core
-	part := wire.FleetAckOf(ack)
+	part := ack.Fleet()
 	if a.isOwn(ack.At) && c.fleetKeys.verifyMAC(m, part.Public, ack) && a.hasChecksum(ack.At.Seq, part) {
 		c.out.reportAck(PeerAck{Origin: m.From, Name: part.Name, Seq: ack.At.Seq})
 	}
@@ -148,7 +148,7 @@ func (c *Core) signedHeartbeat(now time.Duration, purpose wire.Purpose, views []
 	b.Living = true   // The heartbeat does not carry the version vector.
 	b.Patient = false // The receiver must not hold the heartbeat back; see CanWait.
 	b.Views = views
-	wire.SetPurpose(b, purpose)
+	b.SetPurpose(purpose)
 
 	m := Message{From: c.cfg.Origin, Epoch: c.cfg.Epoch, Clock: max(b.Clock, 1), Body: b}
 	c.auth.sign(&m)

@@ -111,7 +111,7 @@ func (p *quietPair) readLog(seq uint64) {
 // forge sends the reader a batch in the writer's name.
 func (p *quietPair) forge(first uint64, records []rescind.Record) {
 	b := &Batch{First: first, Head: first + uint64(len(records)) - 1, Records: records}
-	wire.AskFleet(b, p.writer.cfg.Key.Public())
+	b.AskFleet(p.writer.cfg.Key.Public())
 	p.reader.Step(p.now, Message{From: p.writer.cfg.Origin, Epoch: 1, Body: b})
 }
 
@@ -231,7 +231,7 @@ func TestForgedAcknowledgementDoesNotCountInALargeFleet(t *testing.T) {
 func TestBatchesOfUnregisteredNodesLeaveNoState(t *testing.T) {
 	p := newQuietPair(t)
 	b := &Batch{First: 1, Head: 1, Records: numbered(0, 1)}
-	wire.AskFleet(b, identity.New().Public())
+	b.AskFleet(identity.New().Public())
 	p.reader.Step(p.now, Message{From: unknownReplica, Epoch: 1, Body: b})
 	if ready := p.reader.Ready(p.now); len(ready.Send) > 0 || len(p.reader.answerer.ahead) > 0 {
 		t.Errorf("the reader has sent %d messages, and tracks %d writers", len(ready.Send), len(p.reader.answerer.ahead))

@@ -49,7 +49,7 @@ func (m *fleetMember) receiveHeartbeat(from Origin) {
 	m.heartbeats++
 	b := &Heartbeat{N: m.heartbeats, Name: from.String(), Synced: true, Clock: m.wallClock()}
 	if from != earlierRelease {
-		wire.SetPurpose(b, wire.ForOthers)
+		b.SetPurpose(wire.ForOthers)
 	}
 	m.Step(m.now, Message{From: from, Epoch: 1, Clock: m.wallClock(), Body: b})
 }
@@ -64,7 +64,7 @@ func (m *fleetMember) tick() (sent map[Origin]int, wakesFleet bool) {
 	for _, out := range m.Ready(m.now).Send {
 		if b, isHeartbeat := out.Message.Body.(*Heartbeat); isHeartbeat {
 			sent[out.To]++
-			wakesFleet = wakesFleet || wire.PurposeOf(b) != wire.ForOthers
+			wakesFleet = wakesFleet || b.Purpose() != wire.ForOthers
 		}
 	}
 	return sent, wakesFleet
@@ -119,8 +119,8 @@ func TestAnOutageResumesOnlyTheReplicasOwnHeartbeats(t *testing.T) {
 		t.Fatalf("the replica sends %d messages, want one heartbeat", len(sent))
 	}
 	b := sent[0].Message.Body.(*Heartbeat)
-	if length, _ := wire.OutageOf(b); length != time.Second || wire.PurposeOf(b) != wire.ForOthers {
-		t.Errorf("the heartbeat reports an outage of %v, and has the purpose %v", length, wire.PurposeOf(b))
+	if length, _ := b.Outage(); length != time.Second || b.Purpose() != wire.ForOthers {
+		t.Errorf("the heartbeat reports an outage of %v, and has the purpose %v", length, b.Purpose())
 	}
 
 	m.SharedLog().SetOutage(0)
@@ -135,7 +135,7 @@ func TestAnOutageWithoutAnEchoIsNoAnswer(t *testing.T) {
 	m.SharedLog().SetOutage(m.now - time.Second)
 	m.tick()
 	b := &Heartbeat{N: 1, Name: "peer", Synced: true, Clock: m.wallClock()}
-	wire.SetOutage(b, time.Second, true)
+	b.SetOutage(time.Second, true)
 	m.Step(m.now, Message{From: knownReplica, Epoch: 1, Clock: m.wallClock(), Body: b})
 	if m.peers.get(knownReplica) == nil || m.SharedLog().OutageOf(knownReplica) != (OutageReport{}) {
 		t.Errorf("the peer is unknown, or has the report %+v", m.SharedLog().OutageOf(knownReplica))

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/internal/wire"
 )
 
 // Store lets a node with storage share an open cluster with nodes that have Config.Memory.
@@ -131,11 +130,11 @@ func (s *storeMembership) describe(b *Heartbeat) {
 	// Replicas of earlier releases ignore the cold start, so this node withholds a start time that is too early.
 	if now := s.core.tickedAt; s.isSynced() && s.missedHolder(now) == nil {
 		b.ListStart = max(start, Always)
-		wire.SetColdStart(b, s.coldStart(now))
+		b.SetColdStart(s.coldStart(now))
 	}
 	hasUsedDisk := !s.store.New && s.core.cfg.Previous.Epoch != 0
 	if hasUsedDisk && !s.isSynced() {
-		wire.SetUsedDisk(b)
+		b.SetUsedDisk()
 	}
 }
 
@@ -253,7 +252,7 @@ func (s *storeMembership) save(start rescind.Millis) bool {
 // refuse the time, but would copy it from this node like any other record.
 func (s *storeMembership) defersToUsedDisk(start rescind.Millis) bool {
 	hasUsedDisk := func(p *peer) bool {
-		return p.alive(s.core.tickedAt) && wire.HasUsedDisk(p.current.claims.latestHeartbeat())
+		return p.alive(s.core.tickedAt) && p.current.claims.latestHeartbeat().HasUsedDisk()
 	}
 	isLater := start > max(s.start(), Always)
 	return s.store.New && isLater && slices.ContainsFunc(s.peers.all(), hasUsedDisk)

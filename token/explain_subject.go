@@ -37,7 +37,7 @@ func (rep Reporter) ExplainSubject(issuer, subject string) (SubjectStatus, error
 	}
 	explainer := &rep.v.node
 	if !explainer.Has(nodeapi.HasExplain) {
-		return SubjectStatus{}, errors.New("token: the Checker is not an Explainer")
+		return SubjectStatus{}, errors.New("token: the Checker lacks the method Explain")
 	}
 	keys := rep.v.Planner().Names(key)
 	if t := rep.v.trust.Load().names.find(issuer); t != nil && t.withoutPrefix(subject) != subject {

@@ -49,7 +49,6 @@ func TestARevocationWarnsOfARivalThatItMisses(t *testing.T) {
 	})
 }
 
-// A program can build such a service through revoke.Revoker.
 func TestAServiceWithoutAVerifierKnowsNoOtherName(t *testing.T) {
 	list := rescindtest.NewNode(time.Now)
 	s := &Service{Node: nodeapi.Adapt(list), Log: slog.New(slog.DiscardHandler), AckTimeout: time.Hour}

@@ -8,14 +8,14 @@ import (
 func TestAnOutagesNoteHasItsLengthAndPurpose(t *testing.T) {
 	for isForOthers, want := range map[bool]Purpose{false: 0, true: ForOthers} {
 		b := &Heartbeat{}
-		if _, isReported := OutageOf(b); isReported {
+		if _, isReported := b.Outage(); isReported {
 			t.Error("a heartbeat without the note reports an outage")
 		}
 
-		SetOutage(b, time.Minute, isForOthers)
-		if length, isReported := OutageOf(b); length != time.Minute || !isReported || PurposeOf(b) != want {
+		b.SetOutage(time.Minute, isForOthers)
+		if length, isReported := b.Outage(); length != time.Minute || !isReported || b.Purpose() != want {
 			t.Errorf("the outage is %v (reported: %t) with the purpose %d; want a minute and %d",
-				length, isReported, PurposeOf(b), want)
+				length, isReported, b.Purpose(), want)
 		}
 	}
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // AskFleet makes b ask each receiver for a FleetAck. It replaces the MACs of b.
-func AskFleet(b *Batch, writer [identity.PublicSize]byte) {
+func (b *Batch) AskFleet(writer [identity.PublicSize]byte) {
 	b.Codes = []uint64{ackWanted}
 	for i := range keyCodes {
 		b.Codes = append(b.Codes, binary.BigEndian.Uint64(writer[i*BatchMACSize:]))
@@ -29,7 +29,7 @@ func AskFleet(b *Batch, writer [identity.PublicSize]byte) {
 }
 
 // AsksFleet reports whether AskFleet has marked b, and returns the key that b states.
-func AsksFleet(b *Batch) (writer [identity.PublicSize]byte, asks bool) {
+func (b *Batch) AsksFleet() (writer [identity.PublicSize]byte, asks bool) {
 	if len(b.Codes) != AskingCodes || b.Codes[0] != ackWanted {
 		return writer, false
 	}
@@ -54,8 +54,8 @@ type FleetAck struct {
 // NewFleetAck returns an Ack of the records up to at.
 func NewFleetAck(at Position, f FleetAck) *Ack { return &Ack{At: at, fleet: &f} }
 
-// FleetAckOf returns what NewFleetAck has put into a, or nil.
-func FleetAckOf(a *Ack) *FleetAck { return a.fleet }
+// Fleet returns what NewFleetAck has put into a, or nil.
+func (a *Ack) Fleet() *FleetAck { return a.fleet }
 
 // ChecksumOf returns FleetAck.Checksum for the records.
 func ChecksumOf(records []rescind.Record) uint64 {

@@ -54,17 +54,17 @@ func TestTheMACCoversAFleetAck(t *testing.T) {
 
 func TestABatchCarriesItsWritersKeyInItsCodes(t *testing.T) {
 	b := &Batch{First: 1, Head: 1, Codes: []uint64{2, 3, 4, 5, 6}}
-	if _, asks := AsksFleet(b); asks {
+	if _, asks := b.AsksFleet(); asks {
 		t.Error("a batch with five MACs asks a large fleet")
 	}
 
 	writer := identity.New().Public()
-	AskFleet(b, writer)
+	b.AskFleet(writer)
 	m, err := Decode(Message{From: 1, Epoch: 1, Body: b}.Append(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, asks := AsksFleet(m.Body.(*Batch)); !asks || got != writer {
+	if got, asks := m.Body.(*Batch).AsksFleet(); !asks || got != writer {
 		t.Errorf("the batch asks: %t, with the key %x", asks, got)
 	}
 }

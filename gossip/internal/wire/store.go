@@ -29,14 +29,14 @@ func (b *Heartbeat) unpackStore() {
 
 // SetColdStart adds a note with the cold start of the sender's list, unless that is 0; see package gossip. Unlike the
 // other notes, this one has no field, and stays in b.Answers after decoding.
-func SetColdStart(b *Heartbeat, at rescind.Millis) {
+func (b *Heartbeat) SetColdStart(at rescind.Millis) {
 	if at != 0 {
 		b.addNote(noteColdStart, 0, uint64(at))
 	}
 }
 
 // ColdStart returns the time that SetColdStart has added to b, or 0.
-func ColdStart(b *Heartbeat) rescind.Millis {
+func (b *Heartbeat) ColdStart() rescind.Millis {
 	for _, a := range b.Answers {
 		if a.Origin == 0 && a.Epoch == noteColdStart && a.N <= uint64(MaxClock) {
 			return rescind.Millis(a.N)
@@ -47,19 +47,19 @@ func ColdStart(b *Heartbeat) rescind.Millis {
 
 // SetUsedDisk adds a note which says that the sender is starting from a disk that holds a list. Such a sender has no
 // cold start yet, so the note takes the place of that one, and also stays in b.Answers.
-func SetUsedDisk(b *Heartbeat) { b.addNote(noteUsedDisk, 0, 1) }
+func (b *Heartbeat) SetUsedDisk() { b.addNote(noteUsedDisk, 0, 1) }
 
 // HasUsedDisk reports whether b has the note of SetUsedDisk.
-func HasUsedDisk(b *Heartbeat) bool {
+func (b *Heartbeat) HasUsedDisk() bool {
 	return slices.ContainsFunc(b.Answers, func(a Answer) bool { return a.Origin == 0 && a.Epoch == noteUsedDisk })
 }
 
 // SetKeepsCreation adds a note which says that the sender gives its list a creation record; see recordfmt.Creation. The
 // note stays in b.Answers.
-func SetKeepsCreation(b *Heartbeat) { b.addNote(noteCreation, 0, 1) }
+func (b *Heartbeat) SetKeepsCreation() { b.addNote(noteCreation, 0, 1) }
 
 // KeepsCreation reports whether b has the note of SetKeepsCreation.
-func KeepsCreation(b *Heartbeat) bool {
+func (b *Heartbeat) KeepsCreation() bool {
 	return slices.ContainsFunc(b.Answers, func(a Answer) bool { return a.Origin == 0 && a.Epoch == noteCreation })
 }
 

@@ -52,11 +52,11 @@ func (b *backend) Start() (guard.Node, error) {
 // RecordSettings keeps the guard's settings in the database, and sends them to the followers.
 func (b *backend) RecordSettings(ctx context.Context, _ *token.Verifier, entry issuertext.Entry) {
 	settings := cluster.IssuerSettings{Claims: issuertext.Texts(entry.TrustedIssuer), Standing: entry.Standing}
-	cluster.RecordSettings(ctx, b.node, settings)
+	b.node.RecordSettings(ctx, settings)
 }
 
 // SettingsReader returns a reader of the settings in the node's database, or nil.
-func (b *backend) SettingsReader() issuerrow.Reader { return cluster.SettingsReader(b.node) }
+func (b *backend) SettingsReader() issuerrow.Reader { return b.node.SettingsReader() }
 
 // Serve waits for the node.
 func (b *backend) Serve(ctx context.Context, _ *token.Verifier, _ string) error {

@@ -20,17 +20,17 @@ func RecordSettings(ctx context.Context, node Node, verifier *token.Verifier, en
 			maps.Copy(settings.Claims, issuertext.Texts(entry.TrustedIssuer))
 			settings.Standing = entry.Standing // All entries of a node have the same.
 		}
-		cluster.RecordSettings(ctx, (*cluster.Node)(n), settings)
+		n.RecordSettings(ctx, settings)
 	case *followerAdapter:
 		n.settings.SetOwn(verifier, entries...)
 	}
 }
 
-// SettingsReader is cluster.SettingsReader for a member, and returns nil for a follower.
+// SettingsReader returns that of a member, and nil for a follower.
 func SettingsReader(node Node) issuerrow.Reader {
 	member, isMember := node.(*cluster.Node)
 	if !isMember {
 		return nil
 	}
-	return cluster.SettingsReader((*cluster.Node)(member))
+	return member.SettingsReader()
 }

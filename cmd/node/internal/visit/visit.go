@@ -87,7 +87,7 @@ func Open(ctx context.Context, cfg Config) (*List, error) {
 // CloseGap ends all older tokens if the log has lost rows, and so lets replicas start again. It reports whether the log
 // had such a gap.
 func (l *List) CloseGap(ctx context.Context) (hadGap bool, err error) {
-	return cluster.CloseGap(ctx, l.node)
+	return l.node.CloseGap(ctx)
 }
 
 // Close stops the node.
