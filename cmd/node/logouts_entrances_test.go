@@ -432,7 +432,8 @@ func inGuard(call func(context.Context, *guard.Guard, *trial) error) func(*trial
 		ctx, cancel := context.WithCancel(tr.t.Context())
 		node := tr.entry.Node().(guard.Node)
 		g, err := guard.New(ctx, node, guard.Config{
-			Issuer: tr.entry.Issuer().Trust(), Lifetime: nodeapi.Adapt(node).MaxLifetime(), Logger: slog.New(slog.DiscardHandler),
+			Issuer: tr.entry.Issuer().Trust(), Lifetime: nodeapi.Adapt(node).MaxLifetime(),
+			Logger: slog.New(slog.DiscardHandler),
 		})
 		cancel()
 		if err != nil {

@@ -221,7 +221,9 @@ func TestCommandAllowsForAFastClock(t *testing.T) {
 		variable := "RESCIND_CLUSTER_KEY=" + strings.Repeat("07", 32)
 		a := light.with(variable).start(t, d)
 		fast := open(t, d, func(c *cluster.Config) { c.Now = func() time.Time { return time.Now().Add(lead) } })
-		fixtures.Eventually(t, "the lead is registered", func() bool { return nodeapi.Adapt(a.Node()).ClocksAhead() > lead*5/6 })
+		fixtures.Eventually(t, "the lead is registered", func() bool {
+			return nodeapi.Adapt(a.Node()).ClocksAhead() > lead*5/6
+		})
 
 		issued := rescind.MillisOf(time.Now().Add(lead * 2 / 3))
 		minted := rescind.Token{Issuer: guard.DefaultIssuer, Subject: "ann", IssuedAt: issued}
