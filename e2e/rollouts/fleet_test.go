@@ -154,6 +154,7 @@ func (f *fleet) variables(store store, s slot) (env []string) {
 		set("DATA_DIR", s.dir)
 		env = append(env, openCluster...)
 		set("FOLLOW_LISTEN", f.followAddr(s))
+		set("FOLLOW_WRITES", "allow") // Users are suspended at followers too.
 		// After a restart of the parents, followers wait until the killed members are forgotten.
 		set("CLUSTER_FORGET_AFTER", "30s")
 	}

@@ -2,6 +2,7 @@ package sqlstore
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"fmt"
 	"net"
@@ -70,7 +71,7 @@ func TestAppendAndListingAreTheOnlyRoundTrips(t *testing.T) {
 			r := must(tryOpen(t, db, withGossip()))(t)
 			others := openTogether(t, d, competitors, withGossip())
 			fixtures.Eventually(t, "all replicas acknowledge a logout", func() bool {
-				return len(r.revoke(t, "early").Acknowledged) == competitors
+				return len(r.revoke(t, rand.Text()).Acknowledged) == competitors // A repeat may get its earlier receipt.
 			})
 			defer competeForLog(t, others...)()
 

@@ -484,10 +484,11 @@ func TestServeNeedsOnlyTheURLAndItsIssuer(t *testing.T) {
 		go func() { done <- s.Run(ctx, nil) }()
 		defer func() { stop(); <-done }()
 
+		fixtures.Eventually(t, "the server has recorded its claims", func() bool {
+			claims, _ := d.Admin("SELECT claims FROM rescind_settings") // The table may not exist yet.
+			return strings.Contains(claims, `"user_id"`)
+		})
 		<-s.Node().Ready()
-		if claims := admin(t, d, "SELECT claims FROM rescind_settings"); !strings.Contains(claims, `"user_id"`) {
-			t.Errorf("the recorded claims are %s", claims)
-		}
 		gossiping.start(t, d).awaitGossip(t, 1)
 	})
 }
