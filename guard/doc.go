@@ -12,10 +12,6 @@
 // MySQL database, which keeps the logouts and lets the replicas find each other. No environment variable is needed.
 // Each replica checks tokens against a copy of the list in its memory.
 //
-// To learn the code, read guard.go first, and then middleware.go for a check and logout.go for a logout. A guard only
-// joins three parts: [rescind/token] verifies tokens, [rescind/internal/logout] carries out logouts, and
-// [rescind/cluster] holds the list.
-//
 // # Which method to call
 //
 //	to                                               call
@@ -62,3 +58,7 @@
 // A node is the part of a replica that holds the list. Each Open starts one. A program that opens its own node, with
 // cluster.Open or follower.Open, passes it to [New] instead. This package links neither of those packages.
 package guard
+
+// To learn the code, read guard.go first, and then middleware.go for a check and logout.go for a logout. A guard only
+// joins three parts: package token verifies tokens, package internal/logout carries out logouts, and package cluster
+// holds the list.

@@ -1,5 +1,12 @@
 // Package rescindtest helps to test programs that embed Rescind. It uses no disk, network or background goroutines.
 //
+//	k := rescindtest.New(t)
+//	handler := token.Middleware(k.Verifier)(me)
+//	raw := k.Token("ada", nil) // handler accepts this token,
+//	k.Logout(raw)              // and now refuses it.
+//
+// To test with a guard, pass the result of [NewNode] to guard.New.
+//
 // A [Kit] has a real verifier and a real issuer, backed by a [Node] that keeps revocations in memory. All three
 // share one [Clock], which stands still until the test moves it. A revocation is in effect when the call that makes
 // it returns. A context that ends with its token may be cancelled a moment later.

@@ -1,11 +1,16 @@
 package token
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+
+	"rescind/internal/base/userfile"
+	"rescind/token/internal/strict"
 )
 
 // maxChunks bounds the cookies of one request that belong to one name. A browser holds about 4 KiB in each.
@@ -186,4 +191,81 @@ func (c *tokenCookie) joined() (candidates []string) {
 		}
 	}
 	return candidates
+}
+
+// The code below recognises stale chunks. A server that replaces a long token with a shorter one often leaves the last
+// cookies of the long token in the browser.
+
+// dropStaleChunks removes the chunks that follow a complete token. A backend that appends them gets an invalid
+// signature, so they can hide no revoked token. Repeated chunks stay, because they may belong to another token.
+func (c *tokenCookie) dropStaleChunks() {
+	if len(c.chunks) < 2 || slices.ContainsFunc(c.chunks, func(copies []string) bool { return len(copies) > 1 }) {
+		return
+	}
+	text := func(chunks [][]string) string { return strings.Join(slices.Concat(chunks...), "") }
+	if rest := text(c.chunks); len(c.chunks[0]) == 0 {
+		if len(c.whole) > 0 && strings.Count(rest, ".") < 2 && !strings.ContainsAny(rest, `%\`) {
+			c.chunks = nil // The token now fits into one cookie, and the rest cannot be a token.
+		}
+		return
+	}
+	for n := len(c.chunks); n > 0; n-- {
+		if len(c.chunks[n-1]) > 0 && isComplete(text(c.chunks[:n])) {
+			c.chunks = c.chunks[:n]
+			return
+		}
+	}
+}
+
+// isComplete reports whether the last part of raw has the length that the header calls for.
+func isComplete(raw string) bool {
+	const mostParts, longestHeader = 5, 2048 // Anybody can make a node parse that header once for each chunk.
+	parts := strings.SplitN(raw, ".", mostParts+1)
+	if len(parts[0]) > longestHeader {
+		return false
+	}
+	decoded, _ := strict.DecodeSegment(parts[0])
+	field := func(name string) string { return strings.Trim(string(strict.FindClaim(decoded, name)), `"`) }
+	switch len(parts) {
+	case 3:
+		return userfile.IsWholeEnd(field("alg"), parts[2])
+	case mostParts:
+		return userfile.IsWholeEnd(field("enc"), parts[mostParts-1])
+	}
+	return false
+}
+
+// ClearDeadCookies adds to h, the headers of a refusal of r, the deletion of each cookie whose token can never pass
+// again. A page cannot delete an HttpOnly cookie, so an optional route that also serves the login would otherwise
+// refuse that browser for ever.
+//
+// A cookie blocks a login if the route is optional and the cookie is the first place with a token.
+func (v *Verifier) ClearDeadCookies(h http.Header, r *http.Request, places Places, optional bool) {
+	var dead []string
+	for _, place := range places {
+		var read []string
+		found, _, _ := Places{place}.read(r.WithContext(context.WithValue(r.Context(), cookiesKey{}, &read)))
+		mayPass := func(raw string) bool { return !v.isDead(raw, optional) }
+		if len(read) > 0 && found.Token != "" && !slices.ContainsFunc(found.All(), mayPass) {
+			dead = append(dead, read...)
+		}
+		optional = optional && found.Token == ""
+	}
+	clearCookies(h, r, dead, true)
+}
+
+// isDead reports whether raw can never again pass a check, even at a refresh route. A token that a rotation has retired
+// is dead only once Rotate refuses a repeat. Until then, the browser may have just stored the successor in that cookie.
+//
+// With blocksLogin, a malformed, forged or expired token is dead too. Otherwise its cookie stays, because the
+// application may need that value, and a logout with an expired token still ends the session.
+func (v *Verifier) isDead(raw string, blocksLogin bool) bool {
+	_, err := v.verify(raw, anyUse)
+	if errors.Is(err, ErrRevoked) {
+		t, err := v.verify(raw, Inspection{AllowExpired: true, Types: anyUse.types, AnyAudience: true}.options())
+		endsForGood := func(f Finding) bool { return f.endsForGood(t) }
+		return err == nil && (t.isReplay() || slices.ContainsFunc(v.lookUps(t), endsForGood))
+	}
+	return errors.Is(err, ErrPredated) ||
+		blocksLogin && (errors.Is(err, ErrExpired) || errors.Is(err, ErrSignature) || errors.Is(err, ErrMalformed))
 }

@@ -30,7 +30,7 @@ type nameSet struct {
 	standIns []name
 	replaced rescind.Token
 
-	exceptions []rescind.Token // the lookups of "log out all other sessions"; see except.go
+	exceptions []rescind.Token // the lookups of "log out all other sessions"; see revoked.go
 	ownSubject *string         // the subject before Vouch added the caller's names, or nil
 }
 

@@ -1,8 +1,17 @@
 package token
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
 	"time"
+
+	"rescind"
+	"rescind/internal/tokens/rotation"
+	"rescind/token/internal/names"
 )
 
 // RefreshVerifier verifies tokens for an application's own refresh route. It accepts refresh tokens and refuses
@@ -42,3 +51,83 @@ func (a *signedToken) refreshWindow() time.Duration {
 	}
 	return a.issuer.RefreshWindow
 }
+
+// The code below connects tokens with package internal/tokens/rotation, which has the rules of a rotation.
+
+var errRetired = rotation.ErrRetired
+
+// ownRotation returns the token's rotation.Token without Sessions, so only the token's own record can retire it.
+func (a *signedToken) ownRotation(c compact) *rotation.Token {
+	t := &rotation.Token{
+		ID:     names.Derived("rotated\x00" + c.signingInput),
+		Stated: a.claims.iat, Minted: a.claims.issued, Dated: a.Token.IssuedAt,
+	}
+	t.Fingerprint = crc32.ChecksumIEEE([]byte(t.ID))
+	for _, issuer := range a.issuer.issuerNames {
+		t.Issuers = append(t.Issuers, issuer.name)
+	}
+	return t
+}
+
+// sessionRotation is like ownRotation, but adds the IDs of the session's counters. Call assignNames first.
+//
+// One session may have several clients and audiences, and both refresh tokens and refreshable access tokens. Each of
+// those has its own chain of tokens, and so gets its own counters. Apart from the session, the counters' IDs derive
+// only from standard claims, so that they survive a change of the settings.
+func (a *signedToken) sessionRotation(c compact, cl *claims) *rotation.Token {
+	t := a.ownRotation(c)
+	if id := a.Token.Session; id == a.Token.Subject || strings.Trim(id, "0-") == "" {
+		return t // All logins of the user have this session, so their tokens form no single chain.
+	}
+	for _, session := range []string{a.Token.Session, unless(a.Token.Session, cl.sid)} {
+		if session != "" {
+			chain := fmt.Sprintf("rotations\x00%t\x00%s\x00%s\x00%s\x00%s", a.Type == TypeRefresh, cl.sub,
+				cmp.Or(cl.clientID, cl.azp), session, strings.Join(slices.Sorted(slices.Values(cl.aud)), "\x00"))
+			t.Sessions = append(t.Sessions, names.Derived(chain))
+		}
+	}
+	return t
+}
+
+// adoptSignedRotation gives a vouched token the rotation that it has at a refresh route, if the verifier can
+// authenticate raw. The signature may be all that marks a refresh token, and the caller's time of issue may differ from
+// iat.
+func (a *signedToken) adoptSignedRotation(raw string) {
+	if a.Type != TypeRefresh && a.issuer.refreshKeys == 0 && a.issuer.RefreshWindow == 0 {
+		return
+	}
+	parts := strings.Split(strings.Join(strings.Fields(raw), ""), ".")
+	for i, part := range parts {
+		parts[i] = usualBase64(part)
+	}
+	if signed, err := a.verifier.authenticate(strings.Join(parts, ".")); err == nil && signed.rotation != nil {
+		a.rotation = signed.rotation
+	}
+}
+
+// isRetired reports whether a rotation has retired the token.
+func (v *Verified) isRetired() bool {
+	return v.rotation != nil && v.verifier.config.Checker != nil && v.rotation.IsRetired(v.verifier.config.Checker)
+}
+
+// isReplay reports whether the token is retired, and the guard's Rotate would not accept it as a repeat either.
+func (v *Verified) isReplay() bool {
+	options := v.verifier.config.Repeats
+	options.Now = rescind.MillisOf(v.at)
+	return v.isRetired() && v.rotation.Plan(v.verifier.config.Checker, options).IsReplay
+}
+
+// VerifyToRotate is the check of a guard's Rotate. It is that of a refresh route, but accepts a retired token, so the
+// caller must follow the plan of the rotation.Token.
+func (v *Verifier) VerifyToRotate(raw string) (*Verified, *rotation.Token, error) {
+	options := refreshOptions
+	options.allowRetired = true
+	verified, err := v.verify(raw, options)
+	if err != nil {
+		return nil, nil, err
+	}
+	return verified, verified.rotation, nil
+}
+
+// SkippedRotations counts the tokens that a guard's Rotate could not retire, for the admin API to report.
+func (v *Verifier) SkippedRotations() *rotation.SkipCount { return &v.skipped }

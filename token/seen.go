@@ -22,6 +22,7 @@ package token
 // fetch of that list. The caches keep what a signature has proved, and never a verdict.
 
 import (
+	"hash/maphash"
 	"slices"
 	"sync/atomic"
 
@@ -238,3 +239,59 @@ func (s *seen) noteClaims(a *signedToken, namesUser bool) {
 }
 
 func (a *signedToken) isAccessToken() bool { return slices.Contains(a.issuer.types, a.Type) }
+
+// sessionlessUsers notices that a provider ends sessions which some of its access tokens do not name. A token without a
+// session does not show that alone, because it may be a machine's. It does once a logout token names a session of the
+// same subject. recentUsers holds the hashes of those subjects. sessionlessUsers is safe for concurrent use.
+type sessionlessUsers struct {
+	// found is set once a logout token has named a session of such a subject.
+	found atomic.Bool
+}
+
+func (*sessionlessUsers) noteAccess(a *signedToken) {
+	if a.Token.Session != "" || a.Token.Subject == "" {
+		return
+	}
+	if slot, hash := a.verifier.recent.sessionlessSlot(a.issuer, a.Token.Subject); slot.Load() != hash {
+		slot.Store(hash)
+	}
+}
+
+func (u *sessionlessUsers) noteLogout(a *signedToken) {
+	slot, hash := a.verifier.recent.sessionlessSlot(a.issuer, a.Token.Subject)
+	if a.Token.Session != "" && slot.Load() == hash {
+		u.found.Store(true)
+	}
+}
+
+// recentUsers holds what a verifier has lately seen of single users. All issuers share it, because a table for each
+// would make thousands of issuers expensive. A collision replaces the older entry. It is safe for concurrent use.
+type recentUsers struct {
+	sessionless [16384]atomic.Uint64           // see sessionlessUsers
+	links       [4096]atomic.Pointer[userLink] // see userLinks
+}
+
+var userSeed = maphash.MakeSeed()
+
+func (t *trusted) hashUser(user string) uint64 {
+	return maphash.Comparable(userSeed, [2]string{t.Issuer, user})
+}
+
+// sessionlessSlot returns where the hash of a subject of t belongs.
+func (r *recentUsers) sessionlessSlot(t *trusted, subject string) (slot *atomic.Uint64, hash uint64) {
+	hash = t.hashUser(subject)
+	return &r.sessionless[hash%uint64(len(r.sessionless))], hash
+}
+
+func (r *recentUsers) linkSlot(t *trusted, user string) *atomic.Pointer[userLink] {
+	return &r.links[t.hashUser(user)%uint64(len(r.links))]
+}
+
+// link returns the link of a user under the current settings of t, or nil.
+func (r *recentUsers) link(t *trusted, user string) *userLink {
+	link := r.linkSlot(t, user).Load()
+	if link == nil || link.owner != &t.seen.links || link.user != user {
+		return nil
+	}
+	return link
+}

@@ -3,6 +3,8 @@ package token
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -130,4 +132,127 @@ func differingBytes(a, b string) int {
 		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
 	return len(a) + len(b)
+}
+
+// noteUser notices if a, an access or refresh token, names no user. A node accepts a suspension of any subject,
+// so only a verifier can see that such a call ends nothing. noteUser warns of that once for each issuer.
+//
+// After an access token has named its user, other access tokens may lack one, as those of machines do.
+func (s *seen) noteUser(a *signedToken, log *slog.Logger) {
+	t, isAccess := a.issuer, a.isAccessToken()
+	if isAccess || a.Type == TypeRefresh {
+		s.noteLookalike(a, log)
+	}
+	if t.EventsOnly || !isAccess && a.Type != TypeRefresh || isAccess && s.namedUser.Load() {
+		return
+	}
+	isFirstMiss := !s.missedUser.Load() && !a.namesUser() && !s.missedUser.Swap(true)
+	isJudgedByGuard := a.Token.Subject == "" && a.verifier.config.Review != nil // See Config.AllowMissing.
+	if isFirstMiss && !isJudgedByGuard {
+		log.Warn(`a token lacks the claim that names its user, so suspensions and "log out everywhere" by that `+
+			"name do not end such tokens; set the issuer's subject-claim (in Go, TrustedIssuer.SubjectClaim or "+
+			"guard.Config.UserClaim) to the claim that names the user, or add the claim to the tokens",
+			"iss", t.Issuer, "claim", cmp.Or(t.SubjectClaim, "sub"), "refresh_token", !isAccess)
+	}
+}
+
+// namesUser reports whether a has the claim by which its issuer's settings name a user.
+func (a *signedToken) namesUser() bool {
+	claim := a.issuer.SubjectClaim
+	return a.Token.Subject != "" && (claim == "" || findNamed(a.Claims(), claim) != nil)
+}
+
+// noteLookalike records that the subject of a looks prefixed even without its prefix, as "acme:2" does. A revocation
+// of user 2 of acme refuses that token too, because it has the same key as a revocation of "acme:2" that was made
+// before SubjectPrefixClaim was set.
+func (s *seen) noteLookalike(a *signedToken, log *slog.Logger) {
+	if a.issuer.SubjectPrefixClaim == "" {
+		return
+	}
+	bits := prefixBit(a.issuer.withoutPrefix(a.Token.Subject)) | prefixBit(a.claims.sub)
+	if bits&^s.lookalikes.Load() != 0 && s.lookalikes.Or(bits) == 0 {
+		log.Warn(`a user's ID contains a colon, and the issuer has a subject-prefix-claim; logging out user B with the `+
+			`prefix A also ends the tokens of any user whose ID is "A:B"; name users by a claim without colons`,
+			"iss", a.issuer.Issuer)
+	}
+}
+
+// prefixBit returns one bit that depends on the text before the first colon of subject, or 0 if there is no such text.
+func prefixBit(subject string) uint64 {
+	if prefix, _, found := strings.Cut(subject, ":"); found && prefix != "" {
+		return 1 << (crc32.ChecksumIEEE([]byte(prefix)) % 64)
+	}
+	return 0
+}
+
+// lacksUsers reports whether a token has lacked the claim that names its user, and no access token has had it.
+func (s *seen) lacksUsers() bool { return s.missedUser.Load() && !s.namedUser.Load() }
+
+// userForm is a set of the ways in which applications name their users. An operator who knows a user by another kind
+// of name than the tokens have, such as alice for user 7, revokes nothing.
+type userForm uint32
+
+const (
+	numericUser userForm = 1 << iota
+	uuidUser
+	emailUser
+	otherUser
+)
+
+var userFormNames = []string{"a number", "a UUID", "an email address", "a name or other text"}
+
+// formOf classifies a subject without its prefix. It does not allocate.
+func formOf(user string) userForm {
+	switch {
+	case strings.Trim(user, "0123456789") == "":
+		return numericUser
+	case len(user) == 36 && strings.Count(user, "-") == 4 && strings.Trim(user, "-0123456789abcdefABCDEF") == "":
+		return uuidUser
+	case strings.Contains(user, "@"):
+		return emailUser
+	}
+	return otherUser
+}
+
+func (f userForm) String() string {
+	var parts []string
+	for i, name := range userFormNames {
+		if f&(1<<i) != 0 {
+			parts = append(parts, name)
+		}
+	}
+	return strings.Join(parts, " or ")
+}
+
+// noteUserForms records the form of each subject under which a, an access or refresh token, is looked up.
+func (t *trusted) noteUserForms(a *signedToken) {
+	var forms userForm
+	add := func(subject string) {
+		if subject != "" {
+			forms |= formOf(t.withoutPrefix(subject))
+		}
+	}
+	add(a.Token.Subject)
+	if a.names != nil {
+		for i := range a.names.ids {
+			add(a.names.ids[i].Subject)
+		}
+	}
+	if forms&^userForm(t.seen.userForms.Load()) != 0 {
+		t.seen.userForms.Or(uint32(forms))
+	}
+}
+
+// userFormWarnings returns a warning if no token of t has named its user in the way that subject does.
+func (t *trusted) userFormWarnings(subject string) []string {
+	known, given := userForm(t.seen.userForms.Load()), formOf(t.withoutPrefix(subject))
+	if known == 0 || known&given != 0 {
+		return nil
+	}
+	claim := "sub"
+	if t.SubjectClaim != "" {
+		claim = t.SubjectClaim
+	}
+	return []string{fmt.Sprintf("Every token of %q that this node has seen names its user by %v, but this subject is "+
+		"%v, so it may be no user. Give the value of the claim %s.", t.Issuer, known, given, claim)}
 }

@@ -1,5 +1,11 @@
 // Package issuer issues revocable access and refresh tokens without keeping a table of sessions. The application
-// authenticates the user and then calls [Issuer.Login].
+// authenticates the user and then calls [Issuer.Login]:
+//
+//	sessions, err := issuer.New(issuer.Config{Issuer: "https://shop.example", Keys: keys, Checker: node, Revoker: node})
+//	pair, err := sessions.Login(ctx, "alice", issuer.LoginOptions{})
+//	pair, err = sessions.Refresh(ctx, pair.RefreshToken)
+//
+// keys come from [rescind/token/signing]. To accept the tokens, give a verifier the result of [Issuer.Trust].
 //
 // # What it guarantees
 //

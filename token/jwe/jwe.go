@@ -2,7 +2,10 @@
 // JWE (RFC 7519 section 11.2) in Compact Serialization (RFC 7516 section 7.1), or bare claims in such a JWE. It
 // also encrypts the tokens of Rescind's own issuer.
 //
-// It accepts only the canonical form of the supported algorithms, and refuses anything
+// An application reads its keys with [Load], and sets them as DecryptionKeys in a [rescind/token.TrustedIssuer]. The
+// verifier then decrypts the tokens.
+//
+// The package accepts only the canonical form of the supported algorithms, and refuses anything
 // else before doing any cryptography. All decryption failures look alike.
 package jwe
 

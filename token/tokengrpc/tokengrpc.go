@@ -2,6 +2,13 @@
 // [token.Verifier] accepts, as [token.Middleware] does for HTTP. It is a separate package
 // so that HTTP-only programs do not compile gRPC.
 //
+// Install both interceptors, with a guard's verifier or your own:
+//
+//	server := grpc.NewServer(
+//		grpc.UnaryInterceptor(tokengrpc.UnaryServerInterceptor(g.Verifier())),
+//		grpc.StreamInterceptor(tokengrpc.StreamServerInterceptor(g.Verifier())),
+//	)
+//
 // # What it guarantees
 //
 //   - A handler runs only for a token that is currently valid. It gets the token from [token.FromContext] and its

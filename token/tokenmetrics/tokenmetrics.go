@@ -1,6 +1,8 @@
 // Package tokenmetrics exports the metrics of verifiers and issuers to Prometheus, under
 // the same names as a node's /metrics. It is a package of its own, so that only its users
 // compile the client library.
+//
+//	prometheus.MustRegister(tokenmetrics.OfVerifier(verifier), tokenmetrics.OfIssuer(sessions.Stats))
 package tokenmetrics
 
 import (
