@@ -103,11 +103,11 @@ func (k *Kit) Token(subject string, claims Claims) string {
 		all["auth_time"] = all["iat"]
 	}
 	maps.DeleteFunc(all, func(_ string, value any) bool { return value == nil })
-	return k.Sign(token.TypeAccess, all)
+	return k.sign(token.TypeAccess, all)
 }
 
-// Sign signs exactly these claims, as a JWT of type typ.
-func (k *Kit) Sign(typ string, claims any) string {
+// sign signs exactly these claims, as a JWT of type typ.
+func (k *Kit) sign(typ string, claims any) string {
 	k.t.Helper()
 	raw, err := k.keys.Signer(rescind.MillisOf(k.Clock.Now())).Sign(typ, claims)
 	k.must(err)

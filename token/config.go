@@ -23,7 +23,7 @@ const (
 	DefaultMaxLifetime   = names.DefaultMaxLifetime // 30 days, like the default of cluster.Config.MaxLifetime
 	DefaultMaxTokenBytes = 32 << 10
 	DefaultMaxDepth      = names.DefaultMaxDepth // 16
-	DefaultCacheTokens   = 10_000
+	defaultCacheTokens   = 10_000
 	DefaultCacheBytes    = 32 << 20
 
 	DefaultCacheSignatures = 1_200_000
@@ -336,7 +336,7 @@ type VerifierConfig struct {
 
 	// CacheTokens is the number of verified tokens to cache, so that a repeated token costs a lookup instead of a
 	// signature check. Times and revocations are still checked on every call. A change of an issuer's keys
-	// invalidates its entries, and expired entries are evicted as new ones are added. 0 means DefaultCacheTokens,
+	// invalidates its entries, and expired entries are evicted as new ones are added. 0 means 10,000,
 	// and a negative value disables the cache.
 	CacheTokens int
 

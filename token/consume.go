@@ -51,7 +51,7 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 	case errors.Is(err, rescind.ErrPredated):
 		return nil, v.predatedError(verified)
 	case err != nil:
-		return nil, ConsumeError(err)
+		return nil, problem.RefuseUse(err)
 	}
 	return verified, nil
 }
@@ -74,7 +74,7 @@ func (v *Verifier) consumeByContent(ctx context.Context, c Consumer, t *Verified
 	}
 	// If another name refuses t, the Consumer gets the jti, and reports that refusal.
 	refused := t.verdictOf(v.config.Checker, &t.Token) == rescind.Revoked
-	content := rescind.Token{Issuer: used.Issuer, ID: t.ContentID(), IssuedAt: used.IssuedAt}
+	content := rescind.Token{Issuer: used.Issuer, ID: t.contentID(), IssuedAt: used.IssuedAt}
 	if !refused || v.config.Checker.Check(content) == rescind.Revoked {
 		used.ID = content.ID
 	}
@@ -100,7 +100,3 @@ var (
 	ErrUndecided = rescind.ErrUndecided
 	ErrStrictOff = rescind.ErrStrictOff
 )
-
-// ConsumeError converts an error from a [Consumer] into an [*Error] that can be shown to the token's holder. It
-// returns an error that it does not recognise unchanged.
-func ConsumeError(err error) error { return problem.RefuseUse(err) }

@@ -26,7 +26,7 @@ var (
 // FromCookie takes the token from a cookie. It joins a token that is split into the cookies name.0, name.1 and so on,
 // and ignores the chunks that an earlier, longer token has left behind.
 // It refuses cookies that hold different tokens, because a backend might use any of them. A logout through
-// [Places.ReadLogout] ends them all.
+// [Places.ReadLogoutFrom] ends them all.
 //
 // A browser sends cookies with requests that other sites make. [Middleware] and the logouts ignore those cookies, but
 // the Extractor itself and [Places.Read] do not.

@@ -20,8 +20,8 @@ type decodedClaims struct {
 	bytes int // the approximate memory of value
 }
 
-// ClaimsAs returns the claims of v as a C, a struct with json tags or a map. The caller may change the result.
-func ClaimsAs[C any](v *Verified) (C, error) {
+// claimsAs returns the claims of v as a C, a struct with json tags or a map. The caller may change the result.
+func claimsAs[C any](v *Verified) (C, error) {
 	var c C
 	a := v.signed.Get()
 	if a == nil || !a.cached {

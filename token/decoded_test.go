@@ -64,7 +64,7 @@ func checkOwnClaims[C any](t *testing.T, wantKept bool, change func(C)) {
 	for range 3 {
 		callers.Go(func() {
 			for range 3 {
-				got := must(ClaimsAs[C](must(v.Verify(raw))))
+				got := must(claimsAs[C](must(v.Verify(raw))))
 				if !reflect.DeepEqual(got, want) {
 					t.Errorf("got %#v, want %#v", got, want)
 				}
@@ -76,7 +76,7 @@ func checkOwnClaims[C any](t *testing.T, wantKept bool, change func(C)) {
 	if kept := v.cache.Get().get(raw).decoded.Load() != nil; kept != wantKept {
 		t.Errorf("%T: kept is %t", want, kept)
 	}
-	if other := must(ClaimsAs[embeddedRoles](must(v.Verify(raw)))); other.Roles[0] != "a" {
+	if other := must(claimsAs[embeddedRoles](must(v.Verify(raw)))); other.Roles[0] != "a" {
 		t.Errorf("after %T, another type gets %v", want, other)
 	}
 	if v.cache.Get().drop(raw); v.Report().CacheStats().Bytes != 0 {
@@ -90,7 +90,7 @@ func TestDecodedClaimsStayWithinCacheBytes(t *testing.T) {
 	before := heapBytes()
 	for i := range 150 {
 		raw := largeToken(i, `"a":[`, fmt.Sprintf(`{"b":"%060d"},`, i), `0]`)
-		must(ClaimsAs[jwt.MapClaims](must(v.Verify(raw))))
+		must(claimsAs[jwt.MapClaims](must(v.Verify(raw))))
 	}
 	if used, st := heapBytes()-before, v.Report().CacheStats(); used > bound || st.Bytes > bound {
 		t.Errorf("%d tokens take %d bytes, and count as %d", st.Tokens, used, st.Bytes)

@@ -324,8 +324,8 @@ func (rep Reporter) ExplainSubject(issuer, subject string) (SubjectStatus, error
 	if err := key.Validate(); err != nil {
 		return SubjectStatus{}, err
 	}
-	explainer := rep.v.node.Explainer
-	if explainer == nil {
+	explainer := &rep.v.node
+	if !explainer.Has(nodeapi.HasExplain) {
 		return SubjectStatus{}, errors.New("token: the Checker lacks the method Explain")
 	}
 	keys := rep.v.Planner().Names(key)

@@ -52,7 +52,7 @@ func TestParseWithClaims(t *testing.T) {
 	if _, err := v.ParseWithClaims(raw, m); err != nil || m["sub"] != "alice" {
 		t.Errorf("%v, %v", m, err)
 	}
-	if c, err := ClaimsAs[struct {
+	if c, err := claimsAs[struct {
 		Level int `json:"level"`
 	}](must(v.Verify(raw))); err != nil || c.Level != 3 {
 		t.Errorf("%+v, %v", c, err)

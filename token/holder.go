@@ -54,15 +54,7 @@ type Holder struct {
 	Elsewhere bool
 }
 
-// HolderOf returns the Holder for r. Do not use it behind a proxy that terminates TLS or rewrites the path: r's URL
-// then differs from the one in the proof, and the certificate is the proxy's.
-func HolderOf(r *http.Request) Holder {
-	h := holderOf(r)
-	h.URL = targetOf(r)
-	return h
-}
-
-// holderOf is HolderOf, but allocates the URL only if r has a proof to compare it with.
+// holderOf returns the Holder for r. It allocates the URL only if r has a proof to compare it with.
 func holderOf(r *http.Request) Holder {
 	h := Holder{Proofs: r.Header["Dpop"], Method: r.Method, Certificate: peerCertificate(r.TLS)}
 	if values := r.Header["Authorization"]; len(values) > 0 {

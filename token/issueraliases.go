@@ -304,15 +304,6 @@ func (pl Planner) Names(key rescind.Key) (all []rescind.Key) {
 	return all
 }
 
-// Aliases returns the IssuerAliases of a trusted issuer, without those that end in /*. It is safe for concurrent use.
-func (v *Verifier) Aliases(issuer string) []string {
-	t := v.trust.Load().issuers[issuer]
-	if t == nil {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(t.IssuerAliases), isPrefixAlias)
-}
-
 // resolveAlias returns r under the name of its trusted issuer, and that issuer. If there is none, it returns r and nil.
 func (pl Planner) resolveAlias(r rescind.Revocation) (rescind.Revocation, *trusted) {
 	t := pl.v.trust.Load().names.find(r.Issuer)

@@ -25,7 +25,7 @@ var errCrossSite = fmt.Errorf("%w: %w", ErrNoToken, &problem.Error{
 // misplaced lists the errors of a request that seems to carry a token, although none was read.
 var misplaced = []error{errUnreadHeader, errUnreadCookie, errUnreadQuery, errBareToken, errUnreadScheme}
 
-// LogoutRequest holds what [Places.ReadLogout] has found in a request.
+// LogoutRequest holds what [Places.ReadLogoutFrom] has found in a request.
 type LogoutRequest struct {
 	secret.Redacted[LogoutRequest]
 
@@ -44,17 +44,13 @@ func (LogoutRequest) MarshalJSON() ([]byte, error) {
 	return nil, secret.NoJSON[LogoutRequest]("to end the tokens later, queue the field Tokens")
 }
 
-// ReadLogout is like Read, but for a logout route. It also accepts a cookie that is repeated with different tokens.
+// ReadLogoutFrom is like Read, but for a logout route. It also accepts a cookie that is repeated with different tokens.
 // w is the response, of which only the CORS headers are read. The result may have Tokens despite an error.
 //
 // Another site must not be able to log a user out, so the cookies of a cross-site request are ignored. A proxy may
-// derive other headers from cookies, so ReadLogout then reads only the Authorization header. It reads the other headers
-// too if the CORS headers of w allow the request's origin, or if a script has sent the request without any cookie.
-func (p Places) ReadLogout(w http.ResponseWriter, r *http.Request) (LogoutRequest, error) {
-	return p.ReadLogoutFrom(w, r, nil)
-}
-
-// ReadLogoutFrom is like ReadLogout, but reads all places if trusted covers the request's Origin.
+// derive other headers from cookies, so the method then reads only the Authorization header. It reads the other headers
+// too if the CORS headers of w allow the request's origin, or if a script has sent the request without any cookie. It
+// reads all places if trusted covers the request's Origin.
 func (p Places) ReadLogoutFrom(w http.ResponseWriter, r *http.Request, trusted []string) (LogoutRequest, error) {
 	l := LogoutRequest{request: secret.Hide(r)}
 	r = r.WithContext(context.WithValue(r.Context(), cookiesKey{}, &l.cookies))
@@ -122,7 +118,7 @@ func isProxiedDelete(r *http.Request) bool {
 }
 
 // cookiesKey is the context key under which FromCookie reports the cookies that it reads. An Extractor is a plain
-// function, and may wrap another, so ReadLogout cannot ask it for the names.
+// function, and may wrap another, so ReadLogoutFrom cannot ask it for the names.
 type cookiesKey struct{}
 
 func noteCookie(r *http.Request, name string) {

@@ -20,7 +20,7 @@ func readLogout(r *http.Request, name string) ([]string, *http.Response, error) 
 	if r.Header.Get("Origin") == "https://partner.example" {
 		w.Header().Set("Access-Control-Allow-Origin", "https://partner.example")
 	}
-	l, err := token.Places{token.Bearer, token.FromHeader("X-Token"), token.FromCookie(name)}.ReadLogout(w, r)
+	l, err := token.Places{token.Bearer, token.FromHeader("X-Token"), token.FromCookie(name)}.ReadLogoutFrom(w, r, nil)
 	l.ClearCookies(w)
 	return l.Tokens, w.Result(), err
 }
@@ -137,7 +137,7 @@ func FuzzPlaces(f *testing.F) {
 			t.Fatalf("read %q, %v", found, err)
 		}
 		w := httptest.NewRecorder()
-		l, _ := places.ReadLogout(w, r)
+		l, _ := places.ReadLogoutFrom(w, r, nil)
 		if len(l.Tokens) > 8 || err == nil && !slices.Equal(l.Tokens, found.All()) {
 			t.Fatalf("a check reads %q, and a logout %q", found, l.Tokens)
 		}

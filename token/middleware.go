@@ -243,7 +243,7 @@ func ClaimsFrom[T any](ctx context.Context) (claims T, err error) {
 	if !ok {
 		return claims, errors.Join(errors.New("token: the request did not pass the middleware"), ErrNoToken)
 	}
-	return ClaimsAs[T](v)
+	return claimsAs[T](v)
 }
 
 // RouteDefaults returns VerifierConfig.Routes, for a middleware of another protocol. The caller must not change the

@@ -86,8 +86,8 @@ func (v *Verified) likelyUser() string {
 	return unless(sub, v.Token.Subject)
 }
 
-// ContentID returns an identifier that only tokens with exactly these claims have, even if the issuer repeats a jti.
-func (v *Verified) ContentID() string {
+// contentID returns an identifier that only tokens with exactly these claims have, even if the issuer repeats a jti.
+func (v *Verified) contentID() string {
 	if strings.HasPrefix(v.Token.ID, rescind.DerivedIDPrefix) {
 		return v.Token.ID
 	}
@@ -197,7 +197,7 @@ func (v *Verified) narrowNames() []name {
 		lookup := rescind.Token{ID: id, IssuedAt: v.Token.IssuedAt}
 		all = append(all, name{Token: lookup, label: label, derived: true})
 	}
-	add("jti", v.ContentID())
+	add("jti", v.contentID())
 	add("jti (up to a cutoff)", datedID(v.Token.ID))
 	for _, user := range v.usersToCheck() {
 		add("jti (same user)", v.siblingsID(user, v.Type == TypeRefresh))
@@ -259,7 +259,7 @@ func (v *Verified) ByHolder(r rescind.Revocation) LogoutStep {
 	}
 
 	// The content's record is the main one. The others may repeat an earlier logout's, and would get its receipt.
-	step.ID = v.ContentID()
+	step.ID = v.contentID()
 	step.Before = append(step.Before, v.narrowing(r)...)
 
 	r.IssuedBefore = v.siblingsCutoff()

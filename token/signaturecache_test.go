@@ -239,9 +239,9 @@ func TestDefaultCachesFitIn64MB(t *testing.T) {
 	} {
 		tokens := scale * heapOf(func() any {
 			v := newVerifier(t, nil, func(c *VerifierConfig) {
-				c.CacheTokens, c.CacheBytes = DefaultCacheTokens/scale, DefaultCacheBytes/scale
+				c.CacheTokens, c.CacheBytes = defaultCacheTokens/scale, DefaultCacheBytes/scale
 			}, hsIssuer())
-			for i := range 2 * DefaultCacheTokens / scale {
+			for i := range 2 * defaultCacheTokens / scale {
 				must(v.Verify(signHS(hsHeader, payload(fmt.Sprintf(`"jti":"%d",%s`, i, claim)))))
 			}
 			return v

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/base/secret"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
@@ -97,7 +98,7 @@ func (v *Verifier) vouchSpellings(issuer string, c OwnClaims) Vouched {
 	}
 
 	usual, _ := v.vouch(issuer, c)
-	if usual.err == nil && usual.token.ContentID() != written.token.ContentID() {
+	if usual.err == nil && usual.token.contentID() != written.token.contentID() {
 		usual.written = new(written)
 	}
 	return usual
@@ -286,7 +287,7 @@ func (v Vouched) Consume(ctx context.Context, c Consumer, mode rescind.Mode, adm
 
 	for _, t := range spellings {
 		if err := t.verifier.consumeByContent(ctx, c, t, mode); err != nil {
-			return ConsumeError(err)
+			return problem.RefuseUse(err)
 		}
 	}
 	return nil
@@ -298,7 +299,7 @@ func (v Vouched) verifyUnused() (*Verified, error) {
 	if err == errRevoked {
 		for _, f := range v.token.verifier.lookUps(&v.token.Verified) {
 			if _, used := f.Record.Use(); used && f.Covers {
-				return nil, ConsumeError(ErrConsumed)
+				return nil, problem.RefuseUse(ErrConsumed)
 			}
 		}
 	}

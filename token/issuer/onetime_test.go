@@ -6,10 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"rescind"
 	"rescind/token"
 	"rescind/token/internal/tokentest"
-
-	"rescind"
 )
 
 func TestOneTimeTokenWorksOnce(t *testing.T) {
@@ -27,9 +26,9 @@ func TestOneTimeTokenWorksOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := token.ClaimsAs[struct {
+	got, err := token.ClaimsFrom[struct {
 		Purpose string `json:"purpose"`
-	}](v)
+	}](token.NewContext(t.Context(), v))
 	if err != nil || got.Purpose != "reset" || v.Token.Subject != "alice" || v.Token.ClientID != "mail" ||
 		v.Token.Session != "" {
 		t.Errorf("%+v, %+v, %v", v.Token, got, err)

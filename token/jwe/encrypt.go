@@ -41,7 +41,7 @@ type activeKey struct {
 func NewEncrypter(keys []Key) (*Encrypter, error) {
 	var owned []Key
 	for i, k := range keys {
-		if err := k.Validate(); err != nil {
+		if err := k.validate(); err != nil {
 			return nil, fmt.Errorf("encryption key %d: %w", i+1, err)
 		}
 		if k.KeyID == "" || slices.ContainsFunc(owned, func(other Key) bool { return other.KeyID == k.KeyID }) {

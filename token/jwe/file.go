@@ -84,7 +84,7 @@ func parseLine(line string) (Key, error) {
 			return k, err
 		}
 		k.KeyID, k.Key = strict.Base64.EncodeToString(name), secret
-		return k, k.Validate()
+		return k, k.validate()
 	}
 	return k, errLine
 }
@@ -108,14 +108,14 @@ func parseKey(raw jsontext.Value) (Key, error) {
 			return k, errors.New("its k is not canonical base64url")
 		}
 		k.Key = secret
-		return k, k.Validate()
+		return k, k.validate()
 	}
 	key, err := m.Private()
 	if err != nil {
 		return k, err
 	}
 	k.Key = key
-	return k, k.Validate()
+	return k, k.validate()
 }
 
 // checkDecrypts refuses a key whose use or key_ops do not allow decryption (RFC 7517 sections 4.2 and 4.3).

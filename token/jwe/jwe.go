@@ -134,7 +134,7 @@ type IssuerKey struct {
 // Add validates an issuer's keys and adds them to all.
 func (all *Keys) Add(issuer string, keys []Key) error {
 	for n, k := range keys {
-		if err := k.Validate(); err != nil {
+		if err := k.validate(); err != nil {
 			return fmt.Errorf("issuer %.80q: decryption key %d: %w", issuer, n+1, err)
 		}
 		for _, other := range *all {

@@ -75,8 +75,8 @@ func (k Key) owned() Key {
 	return k
 }
 
-// Validate returns an error if k is invalid. The error contains no key material.
-func (k Key) Validate() error {
+// validate returns an error if k is invalid. The error contains no key material.
+func (k Key) validate() error {
 	if len(k.KeyID) > strict.MaxKeyIDLen {
 		return fmt.Errorf("its KeyID is longer than %d bytes", strict.MaxKeyIDLen)
 	}

@@ -22,9 +22,9 @@ const (
 	UseSignature  = "sig"
 	UseEncryption = "enc"
 
-	TypeEC        = "EC"
-	TypeRSA       = "RSA"
-	TypeOKP       = "OKP" // RFC 8037
+	typeEC        = "EC"
+	typeRSA       = "RSA"
+	typeOKP       = "OKP" // RFC 8037
 	TypeSymmetric = "oct"
 )
 
@@ -97,13 +97,13 @@ func (m JWK) Public() (any, error) {
 	}
 	x, y, n, e := b[0], b[1], b[2], b[3]
 	switch curve := curves[m.Curve]; {
-	case m.Type == TypeRSA && len(n) > 0 && len(e) > 0 && len(e) <= 4:
+	case m.Type == typeRSA && len(n) > 0 && len(e) > 0 && len(e) <= 4:
 		return &rsa.PublicKey{N: new(big.Int).SetBytes(n), E: int(new(big.Int).SetBytes(e).Int64())}, nil
-	case m.Type == TypeEC && curve != nil:
+	case m.Type == typeEC && curve != nil:
 		if k, err := ecdsa.ParseUncompressedPublicKey(curve, slices.Concat([]byte{4}, x, y)); err == nil {
 			return k, nil
 		}
-	case m.Type == TypeOKP && len(x) == ed25519.PublicKeySize:
+	case m.Type == typeOKP && len(x) == ed25519.PublicKeySize:
 		return ed25519.PublicKey(x), nil
 	}
 	return nil, errMaterial
@@ -113,7 +113,7 @@ func (m JWK) Public() (any, error) {
 // text may be a secret.
 func (m JWK) checkCurve() error {
 	switch {
-	case m.Curve == "" || coordinateBytes[m.Curve] > 0 || m.Type != TypeEC && m.Type != TypeOKP:
+	case m.Curve == "" || coordinateBytes[m.Curve] > 0 || m.Type != typeEC && m.Type != typeOKP:
 		return nil
 	case slices.Contains([]string{"X25519", "X448", "Ed448", "secp256k1"}, m.Curve):
 		return unsupportedCurve(m.Curve)

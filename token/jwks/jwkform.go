@@ -108,7 +108,7 @@ func (m JWK) normalized() JWK {
 		if !ok {
 			continue
 		}
-		if m.Type != TypeOKP { // an Ed25519 key is a string of bytes, not a big-endian number
+		if m.Type != typeOKP { // an Ed25519 key is a string of bytes, not a big-endian number
 			b = bytes.TrimLeft(b, "\x00")
 			b = append(make([]byte, max(max(coordinateBytes[m.Curve], 1)-len(b), 0)), b...)
 		}
@@ -128,7 +128,7 @@ func checkLengths(m JWK) error {
 			}
 		}
 	}
-	if m.Type == TypeOKP && m.Y != "" {
+	if m.Type == typeOKP && m.Y != "" {
 		return errors.New("it has members of another kty")
 	}
 	return nil

@@ -224,7 +224,7 @@ func checkMembers(m JWK) error {
 	if len(m.KeyID) > strict.MaxKeyIDLen || strings.IndexByte(m.KeyID, 0) >= 0 {
 		return fmt.Errorf("its kid is longer than %d bytes or contains NUL", strict.MaxKeyIDLen)
 	}
-	if m.Type == TypeRSA && m.X+m.Y != "" || m.Type != TypeRSA && m.N+m.E != "" {
+	if m.Type == typeRSA && m.X+m.Y != "" || m.Type != typeRSA && m.N+m.E != "" {
 		return errors.New("it has members of another kty")
 	}
 	for _, s := range []string{m.N, m.E, m.X, m.Y} {

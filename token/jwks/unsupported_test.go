@@ -24,7 +24,7 @@ func TestOtherCurvesAreUnsupported(t *testing.T) {
 		}
 	}
 	encode := base64.RawURLEncoding.EncodeToString
-	for curve, kty := range map[string]string{"X25519": TypeOKP, "X448": TypeOKP, "Ed448": TypeOKP, "secp256k1": TypeEC} {
+	for curve, kty := range map[string]string{"X25519": typeOKP, "X448": typeOKP, "Ed448": typeOKP, "secp256k1": typeEC} {
 		m := JWK{Type: kty, Curve: curve, X: encode(key.PublicKey().Bytes()), D: encode(key.Bytes())}
 		_, err := m.Private()
 		expect("a private key", curve, err)

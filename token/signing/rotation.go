@@ -11,8 +11,8 @@ import (
 	"rescind/token/jwks"
 )
 
-// DefaultKeep is the default for Rotation.Keep. It equals the default maximum token lifetime.
-const DefaultKeep = 30 * 24 * time.Hour
+// defaultKeep is the default for Rotation.Keep. It equals the default maximum token lifetime.
+const defaultKeep = 30 * 24 * time.Hour
 
 // Rotation is the schedule for replacing the keys of a KeySet. Rotation logs nobody out, because a key that has
 // stopped signing still verifies until all its tokens have expired.
@@ -27,7 +27,7 @@ type Rotation struct {
 
 	// Keep is how long a key verifies after it has stopped signing: the longest
 	// lifetime of any token of the issuer, refresh tokens included. 0 means
-	// DefaultKeep.
+	// 30 days.
 	Keep time.Duration
 
 	// Algorithm is the algorithm of new keys, one of [Algorithms]. Empty means the algorithm of the latest key.
@@ -36,7 +36,7 @@ type Rotation struct {
 
 func (r Rotation) withDefaults() (Rotation, error) {
 	if r.Keep == 0 {
-		r.Keep = DefaultKeep
+		r.Keep = defaultKeep
 	}
 	if r.Every < 0 || r.Ahead < 0 || r.Keep < 0 || r.Every != 0 && r.Ahead >= r.Every {
 		return r, fmt.Errorf("signing: Rotation: Every %v, Ahead %v, Keep %v; none may be negative, "+

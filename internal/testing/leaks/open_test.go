@@ -45,7 +45,7 @@ func (b *bed) openValues() []any {
 	request := httptest.NewRequest("POST", "/logout", nil)
 	request.Header.Set("Authorization", "Bearer "+raw)
 	request.Header.Set("Cookie", "session="+raw)
-	logout := must(token.Places(nil).ReadLogout(httptest.NewRecorder(), request))(t)
+	logout := must(token.Places(nil).ReadLogoutFrom(httptest.NewRecorder(), request, nil))(t)
 
 	return []any{
 		new(b.guardConfig(nil)),
