@@ -9,7 +9,7 @@ import (
 // openDisks is the membership of disks without Config.Members.
 //
 // Such a node may not know all members yet, and the members may not know it yet. The protocol decides the second case,
-// and gossip.Core.Counted reports the result. A node knows only the members whose messages have reached it, so
+// and gossip.Status.Counted reports the result. A node knows only the members whose messages have reached it, so
 // openDisks guarantees two things:
 //
 //   - After a restart, a node that knows other members confirms no revocation until a peer has answered one of the

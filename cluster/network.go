@@ -58,10 +58,10 @@ type network struct {
 
 // packet is a received message that is not decoded yet.
 type packet struct {
-	via           string // This is the name of the transport, and path is its number.
-	path          int
-	sealed, plain []byte
-	err           error // This error says why the message could not be decrypted.
+	via   string // This is the name of the transport, and path is its number.
+	path  int
+	plain []byte
+	err   error // This error says why the message could not be decrypted.
 }
 
 // admitFunc decodes a packet, and reports whether the node may use its message.
@@ -218,7 +218,7 @@ func (n *network) receive(via string, sealed []byte) {
 	defer plaintexts.Put(buffer)
 	*buffer = slices.Grow(*buffer, len(sealed))
 	plain, err := n.sealer.AppendOpen(*buffer, sealed)
-	m, isAdmitted := n.admit(packet{via: via, path: path, sealed: sealed, plain: plain, err: err})
+	m, isAdmitted := n.admit(packet{via: via, path: path, plain: plain, err: err})
 	if !isAdmitted {
 		return
 	}

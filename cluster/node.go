@@ -116,7 +116,7 @@ func (n *Node) assemble(b backend) {
 	n.feed = newFollowerFeed(n)
 	*n.writer = writer{
 		name: cfg.Name, state: n.state, life: n.life, backend: b, records: n.records, replica: n.replica, feed: n.feed,
-		proposals: make(chan proposal, maxProposals), wantsAcks: make(chan struct{}, 1), counters: n.counters,
+		proposals: make(chan proposal, maxProposals), wantsAcks: make(chan struct{}, 1),
 		deadlines: missedDeadlines{state: n.state, counters: n.counters, log: n.log},
 	}
 	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}

@@ -76,14 +76,13 @@ type proposal struct {
 // It guarantees that a record is in effect on this node before it is proposed, and that a write succeeds only after
 // this node has stored the record. All methods are safe for concurrent use.
 type writer struct {
-	name     string // The node's name, used to label latency measurements.
-	life     *lifecycle
-	state    *nodeState
-	backend  backend
-	records  *recordSet
-	replica  *replica.Replica
-	feed     *followerFeed
-	counters *counters
+	name    string // The node's name, used to label latency measurements.
+	life    *lifecycle
+	state   *nodeState
+	backend backend
+	records *recordSet
+	replica *replica.Replica
+	feed    *followerFeed
 
 	deadlines missedDeadlines
 

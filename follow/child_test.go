@@ -115,7 +115,7 @@ func TestVectorHoldsWhatItIsTold(t *testing.T) {
 	ended := Vector{{Origin: 1, At: progress.Position{Epoch: 2, Seq: 10}, Based: true}}
 	begun := Vector{{Origin: 1, At: progress.Position{Epoch: 3}, Past: progress.Position{Epoch: 2, Seq: 8}}}
 	for _, v := range []Vector{ended.join(begun), begun.join(ended)} {
-		if !v.Holds(ended) || !v.Holds(begun) {
+		if !v.holds(ended) || !v.holds(begun) {
 			t.Errorf("%v", v)
 		}
 	}

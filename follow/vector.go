@@ -17,8 +17,8 @@ func (v Vector) find(o progress.Origin) (int, bool) {
 	})
 }
 
-// Holds reports whether v covers every position in w.
-func (v Vector) Holds(w Vector) bool {
+// holds reports whether v covers every position in w.
+func (v Vector) holds(w Vector) bool {
 	for _, h := range w {
 		i, known := v.find(h.Origin)
 		var own progress.Stream

@@ -117,8 +117,8 @@ func (c *Conn) Buffered() bool {
 // Close ends the connection. It may be called again.
 func (c *Conn) Close() error { return c.conn.Close() }
 
-// RemoteAddr returns the address of the other side.
-func (c *Conn) RemoteAddr() net.Addr { return c.conn.RemoteAddr() }
+// remoteAddr returns the address of the other side.
+func (c *Conn) remoteAddr() net.Addr { return c.conn.RemoteAddr() }
 
 // foreign wraps err in ErrForeign if the peer has rejected this node's key. TLS reports such a rejection as an alert
 // after the handshake.

@@ -165,9 +165,6 @@ func NewNATS(cfg NATSConfig) (*NATS, error) {
 // Name returns "nats".
 func (n *NATS) Name() string { return "nats" }
 
-// Peers returns nil, because NATS does not report the other members.
-func (n *NATS) Peers() []delivery.Peer { return nil }
-
 // Broadcast publishes msg to all other members. It never blocks. If the queue is full or there is no connection,
 // the message is dropped and counted. The caller must not modify msg afterwards.
 func (n *NATS) Broadcast(msg []byte) { n.enqueue(n.all, msg) }

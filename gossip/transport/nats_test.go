@@ -71,9 +71,6 @@ func TestNATSDelivers(t *testing.T) {
 		!strings.Contains(url, s.Address) {
 		t.Errorf("status of the receiver: %+v", s)
 	}
-	if a.Peers() != nil {
-		t.Error("NATS knows no peers")
-	}
 }
 
 func TestNATSInProcess(t *testing.T) {

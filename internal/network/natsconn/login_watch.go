@@ -9,13 +9,8 @@ import (
 // followEvery is how soon a changed file is noticed.
 const followEvery = 2 * time.Second
 
-// Follow watches the files until ctx ends. After each change it calls changed if the files are usable, and otherwise
-// calls failed once.
-func (l Login) Follow(ctx context.Context, changed func(), failed func(error)) {
-	l.followFrom(ctx, l.digest(), changed, failed)
-}
-
-// followFrom is like Follow. The parameter used is the digest of the files with which the connections were made.
+// followFrom watches the files until ctx ends. After each change it calls changed if the files are usable, and
+// otherwise calls failed once. The parameter used is the digest of the files with which the connections were made.
 func (l Login) followFrom(ctx context.Context, used [sha256.Size]byte, changed func(), failed func(error)) {
 	if len(l.files()) == 0 {
 		return

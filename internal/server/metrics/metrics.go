@@ -36,12 +36,6 @@ type (
 	put           = promtable.Put
 )
 
-// These constants limit how many peers get their own series. Peers beyond a limit share one label.
-const (
-	MaxPeers       = membermetrics.MaxPeers
-	MaxPeerWindows = membermetrics.MaxPeerWindows
-)
-
 // Config lists the sources of the metrics. The fields from Warnings to Rooms may be nil if there is nothing to measure.
 type Config struct {
 	Node     Node

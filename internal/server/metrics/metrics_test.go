@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/cluster/membermetrics"
 	"rescind/internal/server/forwardauth"
-	"rescind/internal/server/metrics"
 	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
@@ -151,22 +151,22 @@ func TestMetricsSurviveOddNames(t *testing.T) {
 func TestMetricsBoundThePeers(t *testing.T) {
 	r := apitest.New(t)
 	window := cluster.Histogram{Bounds: []time.Duration{time.Second}, Counts: []uint64{1, 0}}
-	for i := range 3 * metrics.MaxPeers {
+	for i := range 3 * membermetrics.MaxPeers {
 		r.Node.State.Members = append(r.Node.State.Members, cluster.Member{
 			Name: "n" + strconv.Itoa(i), State: cluster.MemberAlive, Known: true,
 			Staleness: time.Duration(i) * time.Second, Window: window,
 		})
 	}
 	text := apitest.Scrape(t, r)
-	if n := strings.Count(text, "rescind_staleness_seconds{"); n != metrics.MaxPeers+1 {
-		t.Errorf("%d series, want %d", n, metrics.MaxPeers+1)
+	if n := strings.Count(text, "rescind_staleness_seconds{"); n != membermetrics.MaxPeers+1 {
+		t.Errorf("%d series, want %d", n, membermetrics.MaxPeers+1)
 	}
-	apitest.WantLines(t, text, `rescind_staleness_seconds{peer="(other)"} `+strconv.Itoa(3*metrics.MaxPeers-1))
-	if n := strings.Count(text, "rescind_peer_propagation_seconds_count{"); n != metrics.MaxPeerWindows+1 {
-		t.Errorf("%d windows, want %d", n, metrics.MaxPeerWindows+1)
+	apitest.WantLines(t, text, `rescind_staleness_seconds{peer="(other)"} `+strconv.Itoa(3*membermetrics.MaxPeers-1))
+	if n := strings.Count(text, "rescind_peer_propagation_seconds_count{"); n != membermetrics.MaxPeerWindows+1 {
+		t.Errorf("%d windows, want %d", n, membermetrics.MaxPeerWindows+1)
 	}
 	apitest.WantLines(t, text, `rescind_peer_propagation_seconds_count{peer="(other)"} `+
-		strconv.Itoa(3*metrics.MaxPeers-metrics.MaxPeerWindows))
+		strconv.Itoa(3*membermetrics.MaxPeers-membermetrics.MaxPeerWindows))
 }
 
 func TestQuietReplicasShareOneSeries(t *testing.T) {

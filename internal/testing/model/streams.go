@@ -50,7 +50,6 @@ type StreamState struct {
 	Done           uint8 // the bit set of the records that a majority has acknowledged
 	Reader, Record uint8 // 1 + the index of the reader, and of the record that it lacks; 0 before its heartbeat
 	Crashes        uint8
-	Silent         bool // No step sets or reads this field.
 }
 
 // Streams is the [System] that models which records a version vector covers. It has three members. Two of them accept

@@ -54,11 +54,10 @@ type Client struct {
 
 // Faults are what is wrong with a Client's link. In the zero value, each statement succeeds within a millisecond.
 type Faults struct {
-	Delay          time.Duration // A statement takes effect at once, and its answer comes this much later.
-	IsDown         bool          // Each statement fails.
-	Err            error         // Each statement fails with this error, unless it is nil.
-	IsSilent       bool          // No statement takes effect or gets an answer.
-	BlocksRenewals bool          // Only the replica's registration is silent, as behind a backup's lock.
+	Delay    time.Duration // A statement takes effect at once, and its answer comes this much later.
+	IsDown   bool          // Each statement fails.
+	Err      error         // Each statement fails with this error, unless it is nil.
+	IsSilent bool          // No statement takes effect or gets an answer.
 }
 
 // Connect returns a new Client, whose pool is closed when the test ends. With testing/synctest, call it in the bubble.
@@ -78,8 +77,7 @@ func (c *Client) run(ctx context.Context, text string, args []any) (result Resul
 	var isSilent bool
 	var delay time.Duration
 	c.database.Change(func(t *Tables) {
-		isBlocked := c.faults.BlocksRenewals && isRenewal(text)
-		isSilent = c.faults.IsSilent || isBlocked
+		isSilent = c.faults.IsSilent
 		delay = c.faults.Delay
 		switch {
 		case c.faults.IsDown:
