@@ -132,8 +132,3 @@ func recognise(text string) *statement {
 	}
 	panic(fmt.Sprintf("sqlmodel: unknown statement %q", plain))
 }
-
-func isRenewal(text string) bool {
-	pattern := recognise(text).pattern
-	return pattern == registration || pattern == renewal
-}
