@@ -5,6 +5,7 @@ package guard
 import (
 	"context"
 
+	"rescind"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/issuerrow"
 	"rescind/token"
@@ -19,6 +20,11 @@ type settingsRecorder interface {
 // settingsKeeper is a Backend whose node may have a database. Without one, SettingsReader returns nil.
 type settingsKeeper interface {
 	SettingsReader() issuerrow.Reader
+}
+
+// parentChecker is a Backend whose node may have a parent. ParentCheck returns logout.Service.CheckParentLooksUp.
+type parentChecker interface {
+	ParentCheck() func(rescind.Key) error
 }
 
 // entry describes issuer, the result of c.trustedIssuer. The lifetimes that derive from c.Lifetime are only defaults,
@@ -37,6 +43,10 @@ func (g *Guard) offerSettings(ctx context.Context, recorder settingsRecorder, cf
 	entry := cfg.entry(*g.issuer.Get())
 	entry.Standing = issuerrow.Unchecked
 	recorder.RecordSettings(ctx, g.verifier, entry)
+
+	if child, mayFollow := recorder.(parentChecker); mayFollow {
+		g.logouts.CheckParentLooksUp = child.ParentCheck()
+	}
 
 	keeper, mayKeep := recorder.(settingsKeeper)
 	if !mayKeep || keeper.SettingsReader() == nil {

@@ -113,10 +113,6 @@ type Recorded struct {
 	// Readers returns the settings of the other programs that must find the logout of a token with this iss. isVouched
 	// means that the application has verified the token. Only a guard with a database sets it.
 	Readers func(iss string, isVouched bool) ([]TrustedIssuer, error)
-
-	// CheckParentLooksUp returns an error if the parent does not look tokens up by the name in the key. Only a follower
-	// sets it.
-	CheckParentLooksUp func(rescind.Key) error
 }
 
 // SetRecorded replaces what the verifier knows of the other programs. A guard and the server call it when their node

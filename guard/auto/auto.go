@@ -31,6 +31,7 @@ import (
 	"errors"
 	"sync"
 
+	"rescind"
 	"rescind/cluster"
 	"rescind/guard"
 	"rescind/guard/internal/environment"
@@ -91,6 +92,9 @@ func (r *replica) AwaitParent(ctx context.Context) error { return r.awaitReady(c
 func (r *replica) RecordSettings(ctx context.Context, verifier *token.Verifier, entry issuertext.Entry) {
 	startup.RecordSettings(ctx, r.node, verifier, entry)
 }
+
+// ParentCheck returns a follower's check of a logout against its parent's settings, or nil.
+func (r *replica) ParentCheck() func(rescind.Key) error { return startup.ParentCheck(r.node) }
 
 // SettingsReader returns a reader of the settings in the node's database, or nil.
 func (r *replica) SettingsReader() issuerrow.Reader { return startup.SettingsReader(r.node) }

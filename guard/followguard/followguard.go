@@ -30,6 +30,7 @@ import (
 	"errors"
 	"fmt"
 
+	"rescind"
 	"rescind/follow/follower"
 	"rescind/guard"
 	"rescind/guard/internal/opening"
@@ -105,6 +106,9 @@ func (r *replica) AwaitParent(ctx context.Context) error {
 func (r *replica) RecordSettings(_ context.Context, verifier *token.Verifier, entry issuertext.Entry) {
 	r.settings.SetOwn(verifier, entry)
 }
+
+// ParentCheck returns the check of a logout against the parent's settings.
+func (r *replica) ParentCheck() func(rescind.Key) error { return r.settings.CheckParentLooksUp }
 
 // Serve waits for the node, and checks that the parent's logouts apply to the guard's tokens.
 func (r *replica) Serve(ctx context.Context, _ *token.Verifier, _ string) error {

@@ -200,13 +200,10 @@ func (s *Service) report(
 // record is stored, because the record still ends the tokens here, and because a starting follower knows its parent by
 // then.
 func (s *Service) checkParentLooksUp(key rescind.Key) error {
-	if s.verifier == nil {
+	if s.CheckParentLooksUp == nil {
 		return nil
 	}
-	if check := s.verifier.Recorded().CheckParentLooksUp; check != nil {
-		return check(key)
-	}
-	return nil
+	return s.CheckParentLooksUp(key)
 }
 
 // detach returns a context that ignores the cancellation of ctx and ends after the timeout of wait.

@@ -61,7 +61,7 @@ type sides struct {
 func NewComparison(log *slog.Logger) *Comparison { return &Comparison{log: log} }
 
 // SetOwn takes the follower's verifier, and the issuers that it trusts. The verifier may be nil while the follower
-// starts. From then on, a logout through the verifier fails if the parent would not look it up.
+// starts.
 func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
 	var own []Entry
 	for _, entry := range entries {
@@ -72,7 +72,7 @@ func (c *Comparison) SetOwn(verifier *token.Verifier, entries ...Entry) {
 	}
 
 	if verifier != nil {
-		verifier.SetRecorded(token.Recorded{NamesOf: c.namesOf, CheckParentLooksUp: c.checkParentLooksUp})
+		verifier.SetRecorded(token.Recorded{NamesOf: c.namesOf})
 	}
 
 	c.mu.Lock()
@@ -162,9 +162,14 @@ func (c *Comparison) Conflict() error {
 	return nil
 }
 
-func (c *Comparison) checkParentLooksUp(key rescind.Key) error {
+// CheckParentLooksUp returns an error if the parent does not look tokens up by the name in key. It returns nil until
+// SetOwn has a verifier.
+func (c *Comparison) CheckParentLooksUp(key rescind.Key) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.verifier == nil {
+		return nil
+	}
 	return c.sides.checkParentLooksUp(key, c.verifier.Report().HasSeenOtherName(key))
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 
+	"rescind"
 	"rescind/cluster"
 	"rescind/internal/logout/issuertext"
 	"rescind/internal/storage/issuerrow"
@@ -33,4 +34,12 @@ func SettingsReader(node Node) issuerrow.Reader {
 		return nil
 	}
 	return member.SettingsReader()
+}
+
+// ParentCheck returns logout.Service.CheckParentLooksUp for a follower, and nil for a member.
+func ParentCheck(node Node) func(rescind.Key) error {
+	if n, isFollower := node.(*followerAdapter); isFollower {
+		return n.settings.CheckParentLooksUp
+	}
+	return nil
 }

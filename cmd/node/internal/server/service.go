@@ -97,6 +97,7 @@ func (s *Service) buildServers(c httpapi.Config, l listeners, wrap func(http.Han
 	s.addr = l.http.Addr()
 	c.Node = s.node
 	c.Verifier = s.verifier
+	c.CheckParentLooksUp = startup.ParentCheck(s.node)
 	c.BaseURL = baseURL(s.addr, s.cert != nil)
 	c.EventPolls = s.pollers.stats
 	c.Logger = s.log
