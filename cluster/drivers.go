@@ -29,8 +29,8 @@ type Drivers struct {
 	OpenMemberlist func(e delivery.Endpoint, o delivery.MemberlistOptions) (delivery.Memberlist, error)
 	OpenNATS       func(e delivery.Endpoint, url string, c *NATS) (delivery.NATSClient, error)
 
-	// NATSURL is the default of NATS.URL.
-	NATSURL string
+	// NATSURL, if not nil, returns the default of NATS.URL.
+	NATSURL func() string
 
 	// CheckNATS returns an error if the URL and the credentials in c cannot be used together.
 	CheckNATS func(c *NATS) error

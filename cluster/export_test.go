@@ -16,7 +16,7 @@ var allDrivers, virtualDrivers Drivers
 func UseDrivers(withNATSTemplate func(*nats.Conn) Drivers) {
 	allDrivers = withNATSTemplate(nil)
 	virtualDrivers = withNATSTemplate(virtualNATSTemplate)
-	virtualDrivers.NATSURL = "" // That template has only a dialer.
+	virtualDrivers.NATSURL = nil // That template has only a dialer.
 }
 
 // testDrivers returns the real drivers. In virtual time, it replaces the transports with those of virtualnet_test.go,

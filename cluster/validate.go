@@ -43,9 +43,9 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Cluster == "" {
 		c.SQLSetup.IsUnnamed = true
 	}
-	if c.NATS != nil && c.NATS.URL == "" && c.Drivers.NATSURL != "" {
+	if c.NATS != nil && c.NATS.URL == "" && c.Drivers.NATSURL != nil {
 		c.NATS = new(*c.NATS)
-		c.NATS.URL = c.Drivers.NATSURL
+		c.NATS.URL = c.Drivers.NATSURL()
 	}
 	if c.Now == nil {
 		c.Now = time.Now

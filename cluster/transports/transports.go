@@ -26,7 +26,7 @@ import (
 // pings and handlers. It never sends over template, and does not close it.
 func Drivers(template *nats.Conn) cluster.Drivers {
 	d := natsDriver{template: template}
-	return cluster.Drivers{OpenMemberlist: openMemberlist, OpenNATS: d.openNATS, CheckNATS: d.checkNATS, NATSURL: d.url()}
+	return cluster.Drivers{OpenMemberlist: openMemberlist, OpenNATS: d.openNATS, CheckNATS: d.checkNATS, NATSURL: d.url}
 }
 
 type natsDriver struct{ template *nats.Conn }

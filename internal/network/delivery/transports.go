@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"rescind/internal/base/secret"
 	"rescind/internal/protocol/fleet"
 	"rescind/internal/protocol/progress"
 	"rescind/internal/protocol/survey"
@@ -50,6 +51,8 @@ type GossipSettings struct {
 
 // MemberlistOptions holds the remaining fields of [rescind/gossip/transport.MemberlistConfig].
 type MemberlistOptions struct {
+	secret.Redacted[MemberlistOptions]
+
 	GossipSettings
 	Keys         [][]byte
 	SparseChecks bool

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"rescind/internal/base/secret"
 )
 
 // maxSecrets limits the secrets of a Ring, because undecryptable data costs one attempt with each.
@@ -20,6 +22,8 @@ const maxSecrets = 64
 // A change takes three steps: add a secret, use it, retire the one before. Nodes that are one
 // step apart work together.
 type Ring struct {
+	secret.Redacted[Ring]
+
 	Secrets [][]byte // oldest first; one or two of them are not retired
 	Retired int      // how many of the first are retired
 	Current int      // the index of the one that encrypts; at least Retired

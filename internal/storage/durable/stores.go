@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/secret"
 	"rescind/internal/protocol/keys"
 )
 
@@ -14,6 +15,8 @@ import (
 
 // StoreKeys is what a store needs to know of the cluster's keys.
 type StoreKeys struct {
+	secret.Redacted[StoreKeys]
+
 	// Check is the fingerprint by which a store recognises its cluster. LegacyCheck is the fingerprint of release 0.1.
 	Check, LegacyCheck [16]byte
 
@@ -90,6 +93,8 @@ const (
 
 // BucketOptions is what the buckets need besides the node's settings.
 type BucketOptions struct {
+	secret.Redacted[BucketOptions]
+
 	NATSURL  string
 	KeyCheck [16]byte
 	Knows    func(rescind.Digest) bool // Knows reports whether the node's set holds a record with this digest.

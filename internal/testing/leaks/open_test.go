@@ -14,6 +14,8 @@ import (
 	"rescind/gossip/transport"
 	"rescind/guard"
 	"rescind/guard/sessions"
+	"rescind/internal/network/delivery"
+	"rescind/internal/protocol/keys"
 	"rescind/internal/protocol/parties"
 	"rescind/internal/server/access"
 	"rescind/internal/server/dashboard"
@@ -21,6 +23,8 @@ import (
 	"rescind/internal/server/httpapi"
 	apisessions "rescind/internal/server/sessions"
 	"rescind/internal/server/ssf"
+	"rescind/internal/storage/durable"
+	"rescind/internal/storage/sqllog"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/jwe"
@@ -32,7 +36,8 @@ import (
 func (b *bed) openValues() []any {
 	t := b.t
 	key := b.plant("a key in a field")
-	keys := [][]byte{key}
+	ring := keys.Ring{Secrets: [][]byte{key}}
+	keys := ring.Secrets
 	raw := b.text("a token in a field")
 	tokens := []string{raw}
 	natsURL := "nats://app:" + b.text("a password in a field") + "@localhost"
@@ -71,6 +76,11 @@ func (b *bed) openValues() []any {
 
 		&cluster.Config{Key: key, TransportKeys: keys, TokenSecrets: keys, NATS: &cluster.NATS{URL: natsURL}},
 		&cluster.NATS{URL: natsURL},
+		&sqllog.Setup{StoredKey: key},
+		&ring,
+		&durable.StoreKeys{Ring: ring},
+		&durable.BucketOptions{NATSURL: natsURL},
+		&delivery.MemberlistOptions{Keys: keys},
 		&follower.Config{Key: b.feedKeys().RelayText()},
 		&follow.LegacyKey{Key: [32]byte(key)},
 		&follow.Reading{LegacyKey: &follow.LegacyKey{Key: [32]byte(key)}},
