@@ -53,11 +53,11 @@ func TestAttackSizeAndDepth(t *testing.T) {
 	refuseAll(t, v, ErrMalformed, map[string]string{"fewer dots": strings.Repeat(".", DefaultMaxTokenBytes)})
 	nested := func(n int) string { return payload(`"x":` + strings.Repeat("[", n) + strings.Repeat("]", n)) }
 	refuseAll(t, v, ErrClaims, map[string]string{
-		"deep":            signHS(hsHeader, nested(DefaultMaxDepth)),
+		"deep":            signHS(hsHeader, nested(defaultMaxDepth)),
 		"deep, unclosed":  signHS(hsHeader, payload(`"x":`+strings.Repeat("[", 2000))),
 		"deep in objects": signHS(hsHeader, payload(`"x":`+strings.Repeat(`{"a":`, 20)+"1"+strings.Repeat("}", 20))),
 	})
-	_, err := v.Verify(signHS(hsHeader, nested(DefaultMaxDepth-1)))
+	_, err := v.Verify(signHS(hsHeader, nested(defaultMaxDepth-1)))
 	wantError(t, err, nil)
 	_, err = v.Verify(signHS(hsHeader, payload(`"x":"`+strings.Repeat(`[\"{`, 100)+`"`)))
 	wantError(t, err, nil) // brackets in strings are not depth

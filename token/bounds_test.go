@@ -10,7 +10,7 @@ import (
 
 func TestDepthIsNamed(t *testing.T) {
 	v := newVerifier(t, nil, nil, hsIssuer())
-	deep := `"x":` + strings.Repeat("[", DefaultMaxDepth) + strings.Repeat("]", DefaultMaxDepth)
+	deep := `"x":` + strings.Repeat("[", defaultMaxDepth) + strings.Repeat("]", defaultMaxDepth)
 	for want, raw := range map[string]string{
 		"the claims are nested more than 16 levels deep": signHS(hsHeader, payload(deep)),
 		"the header is nested more than 16 levels deep":  signHS(`{"alg":"HS256",`+deep+`}`, payload("")),

@@ -71,6 +71,6 @@ func Readable(raw string) error {
 	if err != nil {
 		return err
 	}
-	cl, err := parseClaims(c.payload, DefaultMaxDepth)
+	cl, err := parseClaims(c.payload, defaultMaxDepth)
 	return cmp.Or(err, cl.nonStandard, cl.compositeSub)
 }

@@ -22,7 +22,7 @@ const (
 	DefaultLeeway        = 5 * time.Second
 	DefaultMaxLifetime   = names.DefaultMaxLifetime // 30 days, like the default of cluster.Config.MaxLifetime
 	DefaultMaxTokenBytes = 32 << 10
-	DefaultMaxDepth      = names.DefaultMaxDepth // 16
+	defaultMaxDepth      = names.DefaultMaxDepth // 16
 	defaultCacheTokens   = 10_000
 	DefaultCacheBytes    = 32 << 20
 
@@ -331,7 +331,7 @@ type VerifierConfig struct {
 	// MaxTokenBytes is the maximum length of a token. 0 means DefaultMaxTokenBytes. It must not be negative.
 	MaxTokenBytes int
 
-	// MaxDepth is the maximum nesting depth of a token's JSON. 0 means DefaultMaxDepth. It must not be negative.
+	// MaxDepth is the maximum nesting depth of a token's JSON. 0 means 16. It must not be negative.
 	MaxDepth int
 
 	// CacheTokens is the number of verified tokens to cache, so that a repeated token costs a lookup instead of a

@@ -33,13 +33,13 @@ type Explanation struct {
 type Finding struct {
 	rescind.Finding
 
-	// Name is the claim, or ClientSession, Login or StatusEntry.
+	// Name is the claim, or "client_session", "login" or "status_list".
 	Name  string
 	Value string // the claim's value; "" if the token lacks it or the value is internal to Rescind
 
-	// SameSecond reports that the token's iat is in whole seconds and falls in the same second as the revocation's
+	// sameSecond reports that the token's iat is in whole seconds and falls in the same second as the revocation's
 	// cutoff. The token may really be newer than the revocation; see TrustedIssuer.IssuedAtPrecision.
-	SameSecond bool
+	sameSecond bool
 
 	// SuspendedUntil is when the subject's suspension ends, if that suspension refuses the token. Otherwise it is zero.
 	SuspendedUntil time.Time
@@ -98,7 +98,7 @@ func (f Finding) Why() string {
 	case f.backdated:
 		return "the token's iat is before the revocation's cutoff; if the token comes from a " +
 			"later login, its issuer backdates iat, as Entra does by five minutes: set issued-at-offset"
-	case f.SameSecond:
+	case f.sameSecond:
 		return "the token's iat is in whole seconds, and the token and the revocation have the " +
 			"same second: have the issuer write iat with milliseconds, or set issued-at-precision"
 	default:
@@ -106,17 +106,17 @@ func (f Finding) Why() string {
 	}
 }
 
-// ClientSession is the Finding.Name of the additional lookup for a token from Issuer.Login with OnePerClient. That
-// lookup covers all sessions of the token's subject at its client.
-const ClientSession = "client_session"
+// findingClientSession is the Finding.Name of the additional lookup for a token from Issuer.Login with OnePerClient.
+// That lookup covers all sessions of the token's subject at its client.
+const findingClientSession = "client_session"
 
-// Login is the Finding.Name of the additional lookups that compare a revocation with the session's login time
+// findingLogin is the Finding.Name of the additional lookups that compare a revocation with the session's login time
 // (auth_time), as for a session that Issuer.LogoutOthers kept.
-const Login = "login"
+const findingLogin = "login"
 
-// StatusEntry is the Finding.Name of the additional lookup for a token that refers to one of
+// findingStatusEntry is the Finding.Name of the additional lookup for a token that refers to one of
 // TrustedIssuer.PublishedLists.
-const StatusEntry = "status_list"
+const findingStatusEntry = "status_list"
 
 // Step is one check of a token.
 type Step struct {
@@ -129,9 +129,9 @@ type Step struct {
 type Outcome string
 
 const (
-	Passed     Outcome = "passed"
-	Failed     Outcome = "failed"
-	NotReached Outcome = "not reached" // an earlier step refused the token
+	stepPassed     Outcome = "passed"
+	Failed         Outcome = "failed"
+	stepNotReached Outcome = "not reached" // an earlier step refused the token
 )
 
 // steps are in the order of authenticate and validateClaims.
@@ -192,7 +192,7 @@ func (rep Reporter) findings(t *Verified) []Finding {
 		ifBackdated <= rep.v.latestIssue(rescind.MillisOf(t.at), verifyOptions{})
 	for i := range found {
 		f := &found[i]
-		f.SameSecond = f.Covers && t.Token.IssuedAt%1000 == 0 && f.Record.IssuedBefore/1000 == t.Token.IssuedAt/1000
+		f.sameSecond = f.Covers && t.Token.IssuedAt%1000 == 0 && f.Record.IssuedBefore/1000 == t.Token.IssuedAt/1000
 		f.undated = f.Covers && t.Token.IssuedAt == 0
 		f.backdated = f.Covers && mayBeBackdated && f.Record.IssuedBefore <= ifBackdated.Add(time.Second)
 		f.SuspendedUntil = f.suspendedUntil(&rep.v.node)
@@ -217,7 +217,7 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 		t.expand(v.config.Checker, name, lookUp)
 	}
 	if half, ended := t.endedAsOther(v.config.Checker); ended {
-		findings = append(findings, name{half, Login, true}.lookUp(explainer)...)
+		findings = append(findings, name{half, findingLogin, true}.lookUp(explainer)...)
 	}
 	return findings
 }
@@ -283,14 +283,14 @@ func (rep Reporter) stepsOf(raw string, err error) []Step {
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		failed = refusal.Check
 	}
-	outcome := Passed
+	outcome := stepPassed
 	var out []Step
 	for _, s := range steps {
 		if s.Check == "encryption" && !rep.v.looksEncrypted(rep.v.trust.Load(), raw) {
 			continue
 		}
 		if s.Outcome = outcome; s.Check == failed {
-			s.Outcome, outcome = Failed, NotReached
+			s.Outcome, outcome = Failed, stepNotReached
 		}
 		if s.Outcome == Failed && errors.Is(err, ErrPredated) { // No revocation covers the token.
 			s.Asks = "Is it newer than the revocation list?"

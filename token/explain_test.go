@@ -58,17 +58,17 @@ func TestExplainNamesTheStep(t *testing.T) {
 			if _, err := v.Verify(c.raw); fmt.Sprint(err) != fmt.Sprint(e.Err) {
 				t.Errorf("it explains %v; Verify says %v", e.Err, err)
 			}
-			want := Passed
+			want := stepPassed
 			for _, s := range e.Steps {
 				outcome := want
 				if s.Check == c.step {
-					outcome, want = Failed, NotReached
+					outcome, want = Failed, stepNotReached
 				}
 				if s.Outcome != outcome {
 					t.Errorf("%s: %s; want %s", s.Check, s.Outcome, outcome)
 				}
 			}
-			if (c.step == "") != (want == Passed) {
+			if (c.step == "") != (want == stepPassed) {
 				t.Errorf("no step is called %s", c.step)
 			}
 			if got := e.Verified != nil; got != c.describes || got != (e.Findings != nil) {
@@ -86,7 +86,7 @@ func TestExplainFindsTheEntry(t *testing.T) {
 	n.MustRevoke(t, rescind.Revocation{Key: StatusReference{listAt, 1}.Key()})
 	e := v.Report().Explain(signHS(hsHeader, payload(`"status":{"status_list":{"idx":1,"uri":"`+listAt+`"}}`)))
 	if !errors.Is(e.Err, ErrRevoked) ||
-		!slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Name == StatusEntry && f.Covers }) {
+		!slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Name == findingStatusEntry && f.Covers }) {
 		t.Errorf("%v, %+v", e.Err, e.Findings)
 	}
 }
@@ -126,7 +126,7 @@ func TestExplainKeepsOurOwnNames(t *testing.T) {
 	if e.Err != nil || len(e.Findings) != 7 {
 		t.Fatalf("%v, %d findings", e.Err, len(e.Findings))
 	}
-	for _, name := range []string{"jti", ClientSession} {
+	for _, name := range []string{"jti", findingClientSession} {
 		i := slices.IndexFunc(e.Findings, func(f Finding) bool { return f.Name == name })
 		if i < 0 || e.Findings[i].Value != "" || e.Findings[i].Digest == (rescind.Digest{}) {
 			t.Errorf("%s: %+v", name, e.Findings)
@@ -140,14 +140,14 @@ func TestExplainTellsHowAnEncryptedTokenFailed(t *testing.T) {
 	v := newVerifier(t, nil, nil, withKeys(dirKey()))
 	inner := signHS(hsHeader, payload(""))
 	for raw, want := range map[string]Outcome{
-		encryptDir(t, inner, nil):                                                Passed,
+		encryptDir(t, inner, nil):                                                stepPassed,
 		encryptDir(t, inner, map[string]any{"kid": "e"}):                         Failed,
 		encrypt(t, inner, "dir", "A128GCM", []byte("0123456789abcdef"), nil):     Failed,
 		encryptDir(t, inner, map[string]any{"iss": "https://elsewhere.example"}): Failed,
 	} {
 		e := v.Report().Explain(raw)
 		i := slices.IndexFunc(e.Steps, func(s Step) bool { return s.Check == "encryption" })
-		if i < 0 || e.Steps[i].Outcome != want || (want == Passed) != (e.Err == nil) {
+		if i < 0 || e.Steps[i].Outcome != want || (want == stepPassed) != (e.Err == nil) {
 			t.Errorf("want %s, got %v and %+v", want, e.Err, e.Steps)
 		}
 	}

@@ -62,7 +62,7 @@ func checkOneSpelling(t *testing.T, raw string) {
 	if again := encode(c.header) + "." + encode(c.payload) + "." + encode(c.signature); again != raw {
 		t.Fatalf("another spelling: %q", again)
 	}
-	cl, err := parseClaims(c.payload, DefaultMaxDepth)
+	cl, err := parseClaims(c.payload, defaultMaxDepth)
 	if err != nil || cl.nonStandard != nil {
 		return
 	}

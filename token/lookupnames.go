@@ -159,13 +159,13 @@ func (t *trusted) addDerived(set *nameSet, v *Verified, c *claims, headerType st
 			continue
 		}
 		if c.clientSession {
-			derive(ClientSession, names.ClientSessionID(n.Subject, v.Token.ClientID), n.IssuedAt)
+			derive(findingClientSession, names.ClientSessionID(n.Subject, v.Token.ClientID), n.IssuedAt)
 			if client := set.replaced.ClientID; client != "" {
-				derive(ClientSession, names.ClientSessionID(n.Subject, client), n.IssuedAt)
+				derive(findingClientSession, names.ClientSessionID(n.Subject, client), n.IssuedAt)
 			}
 		}
 		if hasLogin {
-			derive(Login, names.LoginsID(n.Subject), c.authTime)
+			derive(findingLogin, names.LoginsID(n.Subject), c.authTime)
 		}
 		if hasException {
 			lookup := rescind.Token{ID: names.ExceptID(n.Subject), IssuedAt: c.authTime}
@@ -230,7 +230,7 @@ func (v *Verified) otherNames(all bool, yield func(name) bool) {
 	}
 	if v.published.ID != "" {
 		entry := rescind.Token{Issuer: v.published.Issuer, ID: v.published.ID, IssuedAt: v.Token.IssuedAt}
-		yield(name{entry, StatusEntry, true})
+		yield(name{entry, findingStatusEntry, true})
 	}
 }
 

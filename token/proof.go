@@ -225,7 +225,7 @@ func verifyProofSignature(raw string, signed *jose.JSONWebSignature, key *jose.J
 	if err != nil {
 		return nil, err
 	}
-	if _, err := parseHeader(c.header, DefaultMaxDepth); err != nil { // parseHeader refuses critical extensions.
+	if _, err := parseHeader(c.header, defaultMaxDepth); err != nil { // parseHeader refuses critical extensions.
 		return nil, err
 	}
 	return c.payload, jwks.Algorithms[name].Method.Verify(c.signingInput, c.signature, key.Key)

@@ -47,7 +47,7 @@ func (e joseExample) verifies(t *testing.T) (good, changed bool) {
 	t.Helper()
 	c, err := splitCompact(e.Raw, DefaultMaxTokenBytes)
 	wantError(t, err, nil)
-	h, err := parseHeader(c.header, DefaultMaxDepth)
+	h, err := parseHeader(c.header, defaultMaxDepth)
 	wantError(t, err, nil)
 	a := jwks.Algorithms[h.alg]
 	var key any

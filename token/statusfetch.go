@@ -198,7 +198,7 @@ func (s *statusLists) read(raw, uri string, now rescind.Millis) (*fetchedList, e
 		return nil, err
 	}
 	var c listClaims
-	if err := strict.ReadObject(payload, DefaultMaxDepth, listClaimNames, c.read); err != nil {
+	if err := strict.ReadObject(payload, defaultMaxDepth, listClaimNames, c.read); err != nil {
 		return nil, errors.New("the claims of the status list are not acceptable JSON or one has a wrong type or range")
 	}
 	switch {
@@ -253,7 +253,7 @@ func (c *listClaims) read(name string, dec *jsontext.Decoder) (err error) {
 	case "status_list":
 		var raw jsontext.Value
 		if raw, err = dec.ReadValue(); err == nil {
-			err = strict.ReadObject(raw, DefaultMaxDepth, listNames, c.readList)
+			err = strict.ReadObject(raw, defaultMaxDepth, listNames, c.readList)
 		}
 	default:
 		err = strict.Skip(dec)
@@ -298,7 +298,7 @@ func (t *trusted) openStatement(raw, typ string, maxBytes int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	h, err := parseHeader(c.header, DefaultMaxDepth)
+	h, err := parseHeader(c.header, defaultMaxDepth)
 	if err != nil {
 		return nil, err
 	}

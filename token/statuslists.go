@@ -289,7 +289,7 @@ func (c *statusClaim) readStatus(dec *jsontext.Decoder) error {
 	if raw.Kind() != '{' {
 		return nil
 	}
-	err = strict.ReadObject(raw, DefaultMaxDepth, statusNames, func(name string, dec *jsontext.Decoder) error {
+	err = strict.ReadObject(raw, defaultMaxDepth, statusNames, func(name string, dec *jsontext.Decoder) error {
 		if name != "status_list" {
 			return strict.Skip(dec)
 		}
@@ -307,7 +307,7 @@ func (c *statusClaim) readReference(dec *jsontext.Decoder) error {
 		return strict.ErrJSON
 	}
 	indexed := false
-	err = strict.ReadObject(raw, DefaultMaxDepth, referenceNames, func(name string, dec *jsontext.Decoder) (err error) {
+	err = strict.ReadObject(raw, defaultMaxDepth, referenceNames, func(name string, dec *jsontext.Decoder) (err error) {
 		switch name {
 		case "uri":
 			c.URI, err = strict.ReadString(dec, rescind.MaxIDLen)

@@ -27,7 +27,7 @@ func (c VerifierConfig) withDefaults(node *nodeapi.Adapter) (VerifierConfig, err
 	}
 	setDefault(&c.MaxLifetime, min(DefaultMaxLifetime, node.MaxLifetime()))
 	setDefault(&c.MaxTokenBytes, DefaultMaxTokenBytes)
-	setDefault(&c.MaxDepth, DefaultMaxDepth)
+	setDefault(&c.MaxDepth, defaultMaxDepth)
 	setDefault(&c.CacheTokens, defaultCacheTokens)
 	setDefault(&c.CacheBytes, DefaultCacheBytes)
 	if c.Now == nil {

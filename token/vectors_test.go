@@ -81,7 +81,7 @@ func TestRFCSignatures(t *testing.T) {
 			}
 			parts, err := splitCompact(c.raw, DefaultMaxTokenBytes)
 			wantError(t, err, nil)
-			h, err := parseHeader(parts.header, DefaultMaxDepth)
+			h, err := parseHeader(parts.header, defaultMaxDepth)
 			wantError(t, err, nil)
 			key, err := set.Find(h.kid, h.alg, jwks.Algorithms[alg])
 			if err != nil {

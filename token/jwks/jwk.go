@@ -85,9 +85,9 @@ func (m JWK) Private() (any, error) {
 	return k.Key, nil
 }
 
-// Public returns the public key as the standard library's type for it. Unlike go-jose, it accepts keys of any size,
+// publicKey returns the public key as the standard library's type for it. Unlike go-jose, it accepts keys of any size,
 // so that [CheckPublic] can report precisely what is wrong with a key.
-func (m JWK) Public() (any, error) {
+func (m JWK) publicKey() (any, error) {
 	if err := m.checkCurve(); err != nil {
 		return nil, err
 	}

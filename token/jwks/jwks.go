@@ -156,7 +156,7 @@ func parseJWK(raw jsontext.Value) (*Key, error) {
 	if err := checkMembers(m); err != nil {
 		return nil, err
 	}
-	public, err := m.Public()
+	public, err := m.publicKey()
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func TestOtherCurvesAreUnsupported(t *testing.T) {
 		m := JWK{Type: kty, Curve: curve, X: encode(key.PublicKey().Bytes()), D: encode(key.Bytes())}
 		_, err := m.Private()
 		expect("a private key", curve, err)
-		_, err = m.Public()
+		_, err = m.publicKey()
 		expect("a public key", curve, err)
 		_, err = Parse(fmt.Appendf(nil, `{"kty":%q,"crv":%q,"x":%q}`, kty, curve, m.X))
 		expect("a key set", curve, err)

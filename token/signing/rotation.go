@@ -138,9 +138,9 @@ func (s *KeySet) Drop(kid string, now time.Time) error {
 type State string
 
 const (
-	Next     State = "next"     // published, not signing yet
-	Signs    State = "signs"    // signs and verifies
-	Verifies State = "verifies" // only verifies the tokens that it signed earlier
+	stateNext     State = "next"     // published, not signing yet
+	stateSigns    State = "signs"    // signs and verifies
+	stateVerifies State = "verifies" // only verifies the tokens that it signed earlier
 )
 
 // Info describes a key of a KeySet.
@@ -159,12 +159,12 @@ func (s *KeySet) Keys(now time.Time) []Info {
 	signs := signerOf(s.pairs, at)
 	var all []Info
 	for _, k := range s.pairs {
-		info := Info{KeyID: k.kid, State: Verifies, From: instant(k.from), Until: instant(k.until)}
+		info := Info{KeyID: k.kid, State: stateVerifies, From: instant(k.from), Until: instant(k.until)}
 		switch {
 		case k == signs:
-			info.State = Signs
+			info.State = stateSigns
 		case k.from > at:
-			info.State = Next
+			info.State = stateNext
 		}
 		all = append(all, info)
 	}

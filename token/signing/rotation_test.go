@@ -165,7 +165,7 @@ func TestTheKeyThatSignsHasNoEnd(t *testing.T) {
 			if err := change(keys); err != nil {
 				t.Fatal(err)
 			}
-			if k := keys.Keys(epoch.Add(2 * time.Hour))[0]; k.State != Signs || !k.Until.IsZero() {
+			if k := keys.Keys(epoch.Add(2 * time.Hour))[0]; k.State != stateSigns || !k.Until.IsZero() {
 				t.Errorf("%+v", k)
 			}
 			must(keys.RotateNow(epoch.Add(3*time.Hour), Rotation{}))
