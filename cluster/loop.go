@@ -13,7 +13,6 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/internal/base/telemetry"
 	"rescind/internal/network/delivery"
 	"rescind/internal/protocol/identity"
 )
@@ -394,7 +393,6 @@ func (l *loop) proposeBatch() {
 	if len(l.batch) == 0 {
 		return
 	}
-	telemetry.MarkStage(l.cfg.Name, telemetry.Taken)
 	records := make([]rescind.Record, len(l.batch))
 	for i, p := range l.batch {
 		records[i] = p.record

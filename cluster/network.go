@@ -153,9 +153,6 @@ func (n *network) sendEncoded(out gossip.Outgoing, plain []byte, only delivery.T
 		return
 	}
 	sealed := n.sealer.Seal(plain)
-	if _, ok := out.Message.Body.(*gossip.Batch); ok {
-		telemetry.MarkStage(n.cfg.Name, telemetry.Encrypted)
-	}
 	_, isAck := out.Message.Body.(*gossip.Ack)
 	switch to := delivery.Node(out.To); {
 	case out.Gossip: // The members pass the message on to each other, which only memberlist can do.
@@ -205,7 +202,6 @@ func (n *network) sendWithheld(to gossip.Origin, ack []byte) {
 // receive handles an encrypted message. The parameter via is the name of the transport that delivered the message.
 // receive does not retain the message's bytes after it returns.
 func (n *network) receive(via string, sealed []byte) {
-	telemetry.MarkStage(n.cfg.Name, telemetry.Arrived)
 	path := pathOf(via)
 	if err := n.guard.Seen(path, sealed); err != nil {
 		n.countDuplicate(err) // Rejecting a duplicate this early saves decrypting it.
@@ -236,9 +232,7 @@ func (n *network) receive(via string, sealed []byte) {
 	// Merge new records into the set now, without waiting for the loop. The loop later merges the same records again,
 	// which is harmless because merging is idempotent.
 	if isBatch {
-		telemetry.MarkStage(n.cfg.Name, telemetry.Opened)
 		n.counters.countFirstDelivery(via, n.apply(b.Records))
-		telemetry.MarkStage(n.cfg.Name, telemetry.Applied)
 	}
 	canWait := gossip.CanWait(m, n.self)
 	if !canWait && n.stepNow(m) {

@@ -115,7 +115,7 @@ func (n *Node) assemble(b backend) {
 	n.network.apply = n.records.mergeAll
 	n.feed = newFollowerFeed(n)
 	*n.writer = writer{
-		name: cfg.Name, state: n.state, life: n.life, backend: b, records: n.records, replica: n.replica, feed: n.feed,
+		state: n.state, life: n.life, backend: b, records: n.records, replica: n.replica, feed: n.feed,
 		proposals: make(chan proposal, maxProposals), wantsAcks: make(chan struct{}, 1),
 		deadlines: missedDeadlines{state: n.state, counters: n.counters, log: n.log},
 	}

@@ -9,7 +9,6 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/base/rules"
-	"rescind/internal/base/telemetry"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 )
@@ -76,7 +75,6 @@ type proposal struct {
 // It guarantees that a record is in effect on this node before it is proposed, and that a write succeeds only after
 // this node has stored the record. All methods are safe for concurrent use.
 type writer struct {
-	name    string // The node's name, used to label latency measurements.
 	life    *lifecycle
 	state   *nodeState
 	backend backend
@@ -119,7 +117,6 @@ func (w *writer) submit(ctx context.Context, record rescind.Record, s submission
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
-	telemetry.MarkStage(w.name, telemetry.Merged)
 	return w.replicate(ctx, joined, changed, s)
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 
-	"rescind/internal/base/telemetry"
 	"rescind/internal/network/delivery"
 )
 
@@ -54,7 +53,6 @@ func (m *Memberlist) Send(to delivery.Node, msg []byte) bool {
 // sendNow writes one datagram on the caller's goroutine. That costs less than waking the goroutine that sends
 // broadcasts. On Linux, the write never waits for buffer space.
 func (m *Memberlist) sendNow(to *member, msg []byte) bool {
-	telemetry.MarkStage(m.cfg.Name, telemetry.Sending)
 	if err := m.transport.send(to.addr, append([]byte{dataMark}, msg...)); err != nil {
 		m.counters.drop(1)
 		m.counters.fail(fmt.Errorf("send to %s: %w", to.addr, err))
@@ -105,7 +103,6 @@ func (m *Memberlist) sendDatagrams(ctx context.Context) {
 
 // broadcast sends one small message to each member as a datagram, or over TCP if UDP to it is known to be blocked.
 func (s *datagramSender) broadcast(msg []byte) {
-	telemetry.MarkStage(s.cfg.Name, telemetry.Sending)
 	s.marked, s.addrs = append(append(s.marked[:0], dataMark), msg...), s.addrs[:0]
 	for _, to := range s.roster.reachable() {
 		if to.streamsOnly() {

@@ -216,7 +216,6 @@ func (n *NATS) publishOne(p publication) {
 		close(p.flushed)
 		return
 	}
-	telemetry.MarkStage(n.cfg.Name, telemetry.Sending)
 	err := n.conn.Load().Publish(p.subject, p.msg)
 	if err == nil {
 		n.counters.sent(len(p.msg))
