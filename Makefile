@@ -24,7 +24,7 @@ lint:
 	.ci/step static
 
 bench:
-	go run ./bench all --quick
+	go run ./bench propagation --quick
 
 # generate rewrites every generated file. The order matters: the first command writes source that later ones
 # compile, and the manual's pages link to the headings of the other pages.
