@@ -86,8 +86,8 @@ type TrustedIssuer struct {
 	IssuerAliases []string `json:"issuer-aliases" yaml:"issuer-aliases"`
 
 	// Audience lists the accepted audiences: the aud claim must contain at least one of them. If it is empty, a token
-	// that has aud is refused with ErrNotReady (RFC 7519 section 4.1.3), unless it is a refresh token for the issuer itself
-	// or a one-time token of package issuer.
+	// that has aud is refused with ErrNotReady (RFC 7519 section 4.1.3), unless it is a refresh token for the issuer
+	// itself or a one-time token of package issuer.
 	Audience []string `json:"audience" yaml:"audience"`
 
 	// AllowAnyAudience takes the place of Audience, and accepts every aud. A token for another API then passes the routes

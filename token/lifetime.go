@@ -25,8 +25,8 @@ func (v *Verifier) maxLifetime() time.Duration {
 	return min(v.config.MaxLifetime, v.node.MaxLifetime())
 }
 
-// StatedLifetime returns VerifierConfig.MaxLifetime, or a follower's current limit if that is shorter. The revocation of
-// a session or a subject must last that long. It returns 0 if the field was not set.
+// StatedLifetime returns VerifierConfig.MaxLifetime, or a follower's current limit if that is shorter. The revocation
+// of a session or a subject must last that long. It returns 0 if the field was not set.
 func (v *Verifier) StatedLifetime() time.Duration { return min(v.statedLifetime, v.maxLifetime()) }
 
 // clusterLifetime returns the longest lifetime of a token that any node may accept, which is

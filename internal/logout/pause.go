@@ -45,7 +45,7 @@ func (s *Service) AwaitCatchUp(ctx context.Context) error {
 	return nil
 }
 
-// allowForPause adjusts the targets of one request, whose caller hung up while this process was frozen. A logout then
+// allowForPause adjusts the targets of a request if its caller hung up while this process was frozen. A logout then
 // ends only the tokens from before the pause, and is reported as failed. A suspension or reinstatement has no effect,
 // and allowForPause returns an error for it. All targets must have the same action.
 func (s *Service) allowForPause(ctx context.Context, from Sender, all ...*Target) error {

@@ -1,6 +1,6 @@
 package logout
 
-// This file takes a Target to the node. Its first three functions call each other in their order.
+// This file takes a Target to the node. RevokeAll calls Revoke, which calls store.
 
 import (
 	"cmp"

@@ -54,7 +54,7 @@ type sides struct {
 	own    []Entry
 	parent []token.TrustedIssuer
 
-	shareKey func(a, b string) bool // This is token.Verifier.ShareKey of the follower's verifier.
+	shareKey func(a, b string) bool // This is token.Reporter.ShareKey of the follower's verifier.
 }
 
 // NewComparison returns a Comparison that knows neither side yet.

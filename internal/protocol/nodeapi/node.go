@@ -20,21 +20,21 @@ import (
 )
 
 // Node has all that a member or a follower offers. The node behind it may lack methods, as a wrapper that embeds an
-// interface does. Each comment says what the method does then.
+// interface does. A sentence that begins with "Fallback" says what happens then.
 type Node interface {
 	// Has reports whether the node has the methods of an ability.
 	Has(Ability) bool
 
-	// These methods fail. A verifier then stores no records of its own.
+	// These methods change the list. Fallback: they fail, and a verifier stores no records of its own.
 	Revoker
 	Suspender
 	Consume(context.Context, rescind.Token, rescind.Mode) error
 
-	// MayBeStrict reports whether Consume may accept rescind.Strict. It returns true, so that the caller tries.
+	// MayBeStrict reports whether Consume may accept rescind.Strict. Fallback: true, so that the caller tries.
 	MayBeStrict() bool
 
-	// Explain finds nothing. A revoked token then cannot log out everywhere, and a repeated logout counts towards the
-	// quota.
+	// Explain looks up each claim of a token. Fallback: no findings, so a revoked token cannot log out everywhere, and
+	// a repeated logout counts towards the quota.
 	Explainer
 
 	// Digest must not be called without HasDigest.
@@ -48,46 +48,47 @@ type Node interface {
 	// have Explain. Another node may drop the field Counter of a revocation, which would hide a reused token.
 	HasCounters() bool
 
-	// SuspendedUntil returns when the suspension of a subject ends. It finds none, so a suspended user's token counts
-	// as revoked.
+	// SuspendedUntil returns when the suspension of a subject ends. Fallback: no suspension, so a suspended user's
+	// token counts as revoked.
 	SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 
-	// FreeCapacity returns how many more records fit. It returns the default capacity.
+	// FreeCapacity returns how many more records fit. Fallback: the default capacity.
 	FreeCapacity() int
 
-	// MaxLifetime returns the longest lifetime of a token, and LifetimeAt that of a token from before it was raised.
-	// Both return rescind.MaxLifetimeLimit.
+	// MaxLifetime returns the longest lifetime of a token, and LifetimeAt the limit for a token that was issued before
+	// MaxLifetime was raised. Fallback for both: rescind.MaxLifetimeLimit.
 	MaxLifetime() time.Duration
 	LifetimeAt(issued rescind.Millis) time.Duration
 
-	// ClusterLifetime returns how long a follower's cluster keeps a revocation. It returns MaxLifetime.
+	// ClusterLifetime returns how long a follower's cluster keeps a revocation. Fallback: MaxLifetime.
 	ClusterLifetime() time.Duration
 
-	// Retention returns how long a member keeps a revocation, which still covers a lifetime that has been lowered. It
-	// returns 0.
+	// Retention returns how long a member keeps a revocation, which still covers a lifetime that has been lowered.
+	// Fallback: 0.
 	Retention() time.Duration
 
-	// KnowsTime trusts the clock while Check does not answer rescind.Unknown, or if there is no Check.
+	// KnowsTime reports whether the clock can be trusted. Fallback: true, unless Check answers rescind.Unknown.
 	Clock
 
-	// ClocksAhead returns the lead of the fastest clock that the node has measured. It returns 0.
+	// ClocksAhead returns the lead of the fastest clock that the node has measured. Fallback: 0.
 	ClocksAhead() time.Duration
 
 	// RecentPause returns how long ago a freeze of the process began and ended, and HasCaughtUp reports whether the node
-	// has all that happened meanwhile. They know of no pause, so a request is dated on arrival.
+	// has all that happened meanwhile. Fallback: no pause, so a request is dated on arrival.
 	RecentPause() (began, ended time.Duration, ok bool)
 	HasCaughtUp() bool
 
-	// FreshWithin and WaitFor fail, and so does a check that asks for a version or a staleness limit.
+	// FreshWithin and WaitFor say how up to date the node is. Fallback: both fail, and so does a check that asks for a
+	// version or a staleness limit.
 	Fresh
 
-	// ExpectMaxStaleness tells the node of a check's limit in advance. It does nothing.
+	// ExpectMaxStaleness tells the node of a check's limit in advance. Fallback: nothing happens.
 	ExpectMaxStaleness(time.Duration)
 
-	// MaxStaleness returns the node's own limit. ok is false.
+	// MaxStaleness returns the node's own limit. Fallback: ok is false.
 	MaxStaleness() (limit time.Duration, ok bool)
 
-	// Watcher returns the node itself. It returns a Watcher that checks the token every second.
+	// Watcher returns the node itself. Fallback: a Watcher that checks the token every second.
 	Watcher() Watcher
 }
 

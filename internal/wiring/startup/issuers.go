@@ -27,7 +27,7 @@ func RecordSettings(ctx context.Context, node Node, verifier *token.Verifier, en
 	}
 }
 
-// SettingsReader returns that of a member, and nil for a follower.
+// SettingsReader returns a reader of the settings in a member's database. It returns nil for any other node.
 func SettingsReader(node Node) issuerrow.Reader {
 	member, isMember := node.(*cluster.Node)
 	if !isMember {
