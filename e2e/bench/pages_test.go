@@ -23,7 +23,7 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			[]string{"fleet", "--systems", "rescind,nats", "--nodes", "3", "--rates", "100", "--duration", "100ms",
 				"--rounds", "1", "--loss=false"},
 			[]string{"fleet.rescind.n3.r100.p50_ms", "fleet.rescind.n3.r100.acknowledged.p50_ms",
-				"fleet.nats.n3.r100.p99_ms", "fleet.rescind.n3.r100.ratio.nats.p50_ms"},
+				"fleet.nats.n3.r100.p99_ms"},
 			[]string{"fleet.rescind.n3.r100.late_or_failed", "fleet.nats.n3.r100.late_or_failed"},
 			[]string{"fleet.rescind.n3.r100.p50_ms"},
 		},

@@ -7,7 +7,7 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// delayColumns are the figures of a window that have rounds and ratios.
+// delayColumns are the figures of a window that have rounds.
 var delayColumns = []report.Label{
 	{"last node p50", "p50_ms"}, {"p99", "p99_ms"}, {"acknowledged p50", "acknowledged.p50_ms"},
 	{"server CPU", "servers.cpu_ms"}, {"API nodes' CPU", "nodes.cpu_ms"},
@@ -21,7 +21,7 @@ func lossPrefix(system string, fault fleetFault) string {
 	return "fleet." + system + "." + fault.key + "."
 }
 
-// showDelays adds the delays and CPU times, and Rescind's ratios to the other systems.
+// showDelays adds the delays and CPU times.
 func (b *fleetBench) showDelays() {
 	delays := report.Grid{
 		Title: "Delay and CPU time for each logout, in ms", Prefix: "*",
@@ -35,38 +35,15 @@ func (b *fleetBench) showDelays() {
 				"that needs more CPU time than the machine has shows a queue rather than its usual delay.",
 			delayTimeout),
 	}
-	ratios := report.Grid{
-		Title:   "Rescind divided by each alternative",
-		Caption: "Each ratio is taken within a round. Below 1, Rescind is faster or uses less CPU time.",
-	}
-	for _, column := range delayColumns {
-		ratios.Columns = append(ratios.Columns, report.Label{column[0], "*" + column[1]})
-	}
 	for _, nodes := range b.nodes {
 		for _, rate := range b.rates {
 			for _, s := range b.selected {
 				load := fmt.Sprintf("%d nodes, %s/s: ", nodes, report.Number(float64(rate)))
 				delays.Row(load+s.name, delayPrefix(s.key, nodes, rate))
-				if s.key != rescindKey {
-					ratios.Row(load+"to "+s.name, b.recordRatios(s.key, nodes, rate))
-				}
 			}
 		}
 	}
 	b.r.Grid(delays)
-	if len(b.selected) > 1 && b.selected[0].key == rescindKey {
-		b.r.Grid(ratios)
-	}
-}
-
-// recordRatios divides Rescind's figures by those of another system, and returns the prefix of the ratios.
-func (b *fleetBench) recordRatios(other string, nodes, rate int) string {
-	ours, theirs := delayPrefix(rescindKey, nodes, rate), delayPrefix(other, nodes, rate)
-	prefix := ours + "ratio." + other + "."
-	for _, column := range delayColumns {
-		b.r.Ratio(prefix+column[1], ours+column[1], theirs+column[1])
-	}
-	return prefix
 }
 
 // showLosses adds the results of the faults.

@@ -3,7 +3,6 @@ package compare
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -163,16 +162,6 @@ func TestCutLosesAPublishedLogout(t *testing.T) {
 	recovered := awaitRecovery(ctx, trial.nodes, calls, "probe", 20*time.Millisecond)
 	if got := countLosses(calls, trial.nodes); !recovered || got != (lossCount{lost: 1, failed: 1}) {
 		t.Errorf("recovered: %v, with %+v", recovered, got)
-	}
-}
-
-func TestRatiosAreTakenWithinARound(t *testing.T) {
-	b := &fleetBench{r: report.New("fleet")}
-	b.r.Rounds("fleet.rescind.n10.r200.p50_ms", []float64{1, 4, 9})
-	b.r.Rounds("fleet.redis.n10.r200.p50_ms", []float64{2, 8, 3})
-	got := b.r.Samples[b.recordRatios("redis", 10, 200)+"p50_ms"]
-	if !slices.Equal(got, []float64{0.5, 0.5, 3}) {
-		t.Errorf("the ratios are %v", got)
 	}
 }
 

@@ -30,7 +30,7 @@ type faultCluster struct {
 
 // startCluster starts the nodes and the NATS server, and sets up the observer.
 func (r *faultRun) startCluster(ctx context.Context, f *fixture.Fixture) error {
-	signer, live, err := fixture.NewTokens("ES256", 1)
+	signer, err := fixture.NewSigner("ES256")
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (r *faultRun) startCluster(ctx context.Context, f *fixture.Fixture) error {
 	}
 	r.cluster = c
 	r.signer = signer
-	r.observer = newObserver(nodes, nodeNames[:], live[0], r.current, r.take)
+	r.observer = newObserver(nodes, nodeNames[:], r.take)
 	return nil
 }
 

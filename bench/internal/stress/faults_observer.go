@@ -3,9 +3,7 @@ package stress
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
-	"sync"
 	"time"
 
 	"rescind/bench/internal/fixture"
@@ -27,15 +25,10 @@ type observer struct {
 	nodes  []observedNode
 	names  []string
 	clock  measure.Clock
-	live   string // a token that nobody revokes
-	phase  func() string
 	sample func(observation) // receives every observation, concurrently
 
 	probes   []*measure.ProbeLog  // by node
 	auditors [][]*measure.Auditor // by the audited node, then by the origin of the probes
-
-	mu      sync.Mutex // guards answers
-	answers map[answerKey]int
 }
 
 // observation is the result of querying one node once.
@@ -45,21 +38,8 @@ type observation struct {
 	all    measure.Audit         // the claim about all members, with the largest lag
 }
 
-// answerKey groups the responses to checks for counting.
-type answerKey struct {
-	phase   string
-	node    int
-	revoked bool
-	status  int
-}
-
-func newObserver(
-	nodes []observedNode, names []string, live string, phase func() string, sample func(observation),
-) *observer {
-	o := &observer{
-		nodes: nodes, names: names, clock: measure.NewClock(), live: live, phase: phase, sample: sample,
-		answers: map[answerKey]int{},
-	}
+func newObserver(nodes []observedNode, names []string, sample func(observation)) *observer {
+	o := &observer{nodes: nodes, names: names, clock: measure.NewClock(), sample: sample}
 	for range nodes {
 		o.probes = append(o.probes, new(measure.ProbeLog))
 	}
@@ -75,7 +55,6 @@ func newObserver(
 
 // observe queries node i once.
 func (o *observer) observe(ctx context.Context, i int) {
-	phase := o.phase()
 	asked := o.clock.Now()
 	each, all, err := o.nodes[i].claims(ctx)
 	answered := o.clock.Now()
@@ -101,7 +80,6 @@ func (o *observer) observe(ctx context.Context, i int) {
 			s.all.True, s.all.Slack = max(s.all.True, m.True), max(s.all.Slack, m.Slack)
 		}
 	}
-	o.userChecks(ctx, i, phase)
 	if ctx.Err() == nil {
 		o.sample(s)
 	}
@@ -116,39 +94,6 @@ func answerOf(status int) measure.ProbeResult {
 	default:
 		return measure.ProbeNotRefused // a token that is known to be revoked is 401 whatever else is wrong
 	}
-}
-
-// userTimeout is how long a simulated user waits for a response.
-const userTimeout = time.Second
-
-// recentLogout is the maximum age of the revoked tokens that simulated users present.
-const recentLogout = 5 * time.Second
-
-// userChecks makes the checks of a simulated user: one of a live token, and one of a token that another node revoked
-// recently.
-func (o *observer) userChecks(ctx context.Context, i int, phase string) {
-	o.count(ctx, answerKey{phase: phase, node: i}, o.live)
-	k := (i + 1 + rand.N(len(o.nodes)-1)) % len(o.nodes)
-	now := o.clock.Now()
-	last, first := o.probes[k].Before(now), o.probes[k].Before(now-recentLogout)
-	if last > first {
-		p, _ := o.probes[k].At(first + rand.N(last-first))
-		o.count(ctx, answerKey{phase: phase, node: i, revoked: true}, p.Token)
-	}
-}
-
-func (o *observer) count(ctx context.Context, k answerKey, token string) {
-	asked := o.clock.Now()
-	k.status = o.nodes[k.node].check(ctx, token)
-	if ctx.Err() != nil {
-		return
-	}
-	if o.clock.Now()-asked > userTimeout {
-		k.status = 0 // the user has gone
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.answers[k]++
 }
 
 // missing describes the nodes that are not known to refuse every probe that another node had acknowledged by then.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -24,8 +23,6 @@ func (r *faultRun) show(out *report.Result) error {
 		"acknowledged and that it is not known to refuse.",
 		faultNodes, r.reject, r.probes, r.every)
 	r.whatFaultsDid(out)
-	r.showAnswers(out, false)
-	r.showAnswers(out, true)
 	add := out.List("Claims of staleness, compared with the actual lag", "faults.")
 	add("claims", "moments", float64(r.audits))
 	add("claims below the actual lag", "understated", float64(r.numUnderstated))
@@ -104,62 +101,6 @@ func (r *faultRun) whatFaultsDid(out *report.Result) {
 		out.Set(name+"true_max_s", max(t1, t4).Seconds())
 		out.Set(name+"equal_after_s", converged)
 		out.Set(name+"fresh_after_s", reportedFresh)
-	}
-	out.Table(t)
-}
-
-// answers lists the columns of the tables that count the answers to checks.
-var answers = []struct {
-	name   string
-	status int
-}{
-	{"200 accepted", http.StatusOK}, {"401 refused", http.StatusUnauthorized},
-	{"503 cannot know", http.StatusServiceUnavailable}, {"no answer", 0},
-}
-
-// counts returns what was answered, in the order of answers.
-func (r *faultRun) counts(phase string, revoked bool, nodes ...int) []float64 {
-	r.observer.mu.Lock()
-	defer r.observer.mu.Unlock()
-	counts := make([]float64, len(answers))
-	for i, a := range answers {
-		for _, n := range nodes {
-			counts[i] += float64(r.observer.answers[answerKey{phase, n, revoked, a.status}])
-		}
-	}
-	return counts
-}
-
-// roleNames groups the nodes by how they answer while stale.
-var roleNames = []struct {
-	key, name string
-	nodes     []int
-}{
-	{"serve", "n1, serve", []int{serving}}, {"reject", "n2, reject", []int{rejecting}}, {
-		"others", "n3 and n4, serve", []int{2, 3},
-	},
-}
-
-// showAnswers tabulates the responses to live tokens or to revoked tokens. It records the harmful response as a figure:
-// 503 for a live token, 200 for a revoked one.
-func (r *faultRun) showAnswers(out *report.Result, revoked bool) {
-	t := report.Table{Title: "Answers to checks of a live token", Columns: []string{"", "node"}}
-	figure, harmful := ".live_withheld", 2
-	if revoked {
-		t.Title = fmt.Sprintf("Answers to checks of a token that another node had revoked in the last %v", recentLogout)
-		figure, harmful = ".revoked_accepted", 0
-	}
-	for _, a := range answers {
-		t.Columns = append(t.Columns, a.name)
-	}
-	t.Caption = fmt.Sprintf("While a node is behind, serve accepts and reject answers 503. Users wait for %v.",
-		userTimeout)
-	for _, p := range append([]period{{fault: fault{key: phaseCalm, name: "calm"}}}, r.periods...) {
-		for _, role := range roleNames {
-			counts := r.counts(p.key, revoked, role.nodes...)
-			out.Set("faults."+p.key+"."+role.key+figure, counts[harmful])
-			t.Row(p.name, role.name, counts[0], counts[1], counts[2], counts[3])
-		}
 	}
 	out.Table(t)
 }

@@ -47,12 +47,6 @@ type faultRun struct {
 	failed         int                       // probes that were not acknowledged
 }
 
-func (r *faultRun) current() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.phase
-}
-
 func (r *faultRun) enter(phase string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -111,6 +105,9 @@ func (r *faultRun) take(s observation) {
 	}
 }
 
+// longestAnswer is the longest that an answer takes unless it spans a pause.
+const longestAnswer = time.Second
+
 // maxUnderstated limits the number of understated claims that are described.
 const maxUnderstated = 10
 
@@ -120,7 +117,7 @@ func (r *faultRun) judgeLocked(m measure.Audit, who string) {
 		return
 	}
 	r.audits++
-	if m.Answered-m.Asked <= userTimeout { // else it spans a pause
+	if m.Answered-m.Asked <= longestAnswer {
 		r.slack = append(r.slack, measure.Millis(m.Slack))
 	}
 	if !m.Understated() {

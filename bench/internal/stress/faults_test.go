@@ -72,7 +72,7 @@ func seeAClaimBelowTheTruth(t *testing.T) {
 	} {
 		r := &faultRun{phase: "parted"}
 		nodes := []observedNode{&fakeNode{deaf: 200}, c.node}
-		r.observer = newObserver(nodes, []string{"n1", "n2"}, "live", r.current, r.take)
+		r.observer = newObserver(nodes, []string{"n1", "n2"}, r.take)
 		r.observer.probes[0].Add(measure.Probe{Token: "probe", Called: r.observer.clock.Now()}, r.observer.clock.Now)
 		time.Sleep(behind) // in virtual time
 		r.observer.observe(t.Context(), 1)
@@ -90,29 +90,5 @@ func seeAClaimBelowTheTruth(t *testing.T) {
 		if known := name == "knows everything"; (len(r.observer.missing(r.observer.clock.Now())) == 0) != known {
 			t.Errorf("%s: caught up: %v", name, !known)
 		}
-	}
-}
-
-// What users get is counted by phase, node and token.
-func TestFaultsCountAnswers(t *testing.T) {
-	r := &faultRun{phase: "parted"}
-	nodes := []observedNode{&fakeNode{known: map[string]bool{"probe": true}, deaf: 200}, &fakeNode{deaf: 503}}
-	r.observer = newObserver(nodes, []string{"n1", "n2"}, "live", r.current, func(observation) {})
-	for k := range nodes {
-		r.observer.probes[k].Add(measure.Probe{Token: "probe"}, r.observer.clock.Now)
-	}
-	for i := range nodes {
-		r.observer.userChecks(t.Context(), i, "parted")
-	}
-	for key, want := range map[answerKey]int{
-		{"parted", 0, false, 200}: 1, {"parted", 0, true, 401}: 1, {"parted", 1, false, 503}: 1,
-		{"parted", 1, true, 503}: 1,
-	} {
-		if got := r.observer.answers[key]; got != want {
-			t.Errorf("%+v: %d, want %d", key, got, want)
-		}
-	}
-	if got := r.counts("parted", true, 0, 1); got[1] != 1 || got[2] != 1 || got[0]+got[3] != 0 {
-		t.Errorf("counts are %v", got)
 	}
 }
