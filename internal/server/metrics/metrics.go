@@ -70,11 +70,6 @@ type Metrics struct {
 // Node provides the status that the metrics export. *cluster.Node implements it.
 type Node interface{ Status() cluster.Status }
 
-// OfNode returns a collector for an embedded node, to register in your own registry. The metrics have the same
-// names as at /metrics, so the alert rules and the Grafana dashboard work with them.
-// Package token/tokenmetrics has collectors for verifiers and issuers.
-func OfNode(n Node) prometheus.Collector { return membermetrics.Of(n) }
-
 // New returns the metrics of the sources in cfg, in a new registry.
 func New(cfg Config) *Metrics {
 	m := &Metrics{Registry: prometheus.NewRegistry()}
