@@ -152,7 +152,7 @@ func TestStatusListOfTheDraft(t *testing.T) {
 		Type: "EC", Curve: "P-256", KeyID: "12", Algorithm: "ES256", Use: "sig",
 		X: "I3HWm_0Ds1dPMI-IWmf4mBmH-YaeAVbPVu7vB27CxXo", Y: "6N_d5Elj9bs1htgV3okJKIdbHEpkgTmAluYKJemzn1M",
 	}
-	raw := strings.TrimSpace(string(must(os.ReadFile("statuslist/testdata/jwt"))))
+	raw := strings.TrimSpace(string(must(os.ReadFile("../internal/tokens/statuslist/testdata/jwt"))))
 	const uri = "https://example.com/statuslists/1"
 	c := TrustedIssuer{
 		Issuer:      "https://example.com",
