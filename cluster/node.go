@@ -17,9 +17,6 @@ import (
 	"rescind/internal/storage/sessionstore"
 )
 
-// knownTokens is the unexported name under which a Node embeds what a verifier's cache needs.
-type knownTokens = nodeapi.KnownTokens
-
 // Node is one member of the cluster. [Open] starts one. All its methods are safe for concurrent use.
 //
 //   - To check tokens: Check, CheckWithin, FreshWithin, Explain, WatchToken and WaitFor.
@@ -27,7 +24,6 @@ type knownTokens = nodeapi.KnownTokens
 //   - To observe the node: Ready, Failed, Err, Alive, Status, Staleness and Watch.
 //   - To operate it: SetPolicy, SetTransportKeys, SetMembers, Forget, AcceptLoss, Backup, Restore, Shutdown and Close.
 type Node struct {
-	knownTokens
 	typeName
 
 	*keyedParts
@@ -108,7 +104,6 @@ func (n *Node) assemble(b backend) {
 	}
 	b.configureChecks(&checks)
 	n.replica = replica.New(checks)
-	n.knownTokens = nodeapi.NewKnownTokens(n.replica.CheckerFor)
 
 	uses := newUseLog(recordfmt.NodeOf(b.Identity().Origin), n.set, n.counters, n.log)
 	n.records = &recordSet{set: n.set, replica: n.replica, state: n.state, uses: uses, counters: n.counters, log: n.log}
@@ -206,6 +201,15 @@ func (n *Node) run(ctx context.Context) {
 // and FreshWithin wait for one read, for at most 500 ms. With Config.StrictChecks, a check that finds the lease expired
 // waits for a new one, at most until 1.1 s after the expiry.
 func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
+
+// CheckerFor is for a verifier's cache. It returns a checker that remembers the hashes of t, and answers as held does.
+// held is n or a wrapper of n. A wrapper is returned as it is, because it may have its own method Check.
+func (n *Node) CheckerFor(held nodeapi.Checker, t rescind.Token) nodeapi.Checker {
+	if held != nodeapi.Checker(n) {
+		return held
+	}
+	return n.replica.CheckerFor(t)
+}
 
 // CheckWithin is like [Node.Check], but also applies the caller's own staleness limit, the parameter max. If this
 // node's staleness may exceed that limit, CheckWithin returns Stale instead of Valid. A node's staleness is usually

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
 	"rescind/internal/protocol/nodeapi"
 )
@@ -12,7 +13,7 @@ import (
 // A member lets a cached token keep its hashes. The token must still see each later revocation.
 func TestKnownTokenSeesLaterRevocations(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
-		if node := nodeapi.Checker(g.Node()); nodeapi.CheckerFor(node)(rescind.Token{}) == node {
+		if node := nodeapi.Checker(g.Node()); nodeapi.CheckerFor(node, rescind.Token{}) == node {
 			t.Error("the member remembers no hashes")
 		}
 		for _, scope := range []rescind.Scope{rescind.ScopeJTI, rescind.ScopeSID, rescind.ScopeSub, rescind.ScopeClientID} {
@@ -26,4 +27,18 @@ func TestKnownTokenSeesLaterRevocations(t *testing.T) {
 			want(t, call(me(g), "/", raw), 401, "revoked")
 		}
 	})
+}
+
+// refusingWrapper inherits the method CheckerFor of its node.
+type refusingWrapper struct{ *cluster.Node }
+
+func (refusingWrapper) Check(rescind.Token) rescind.Verdict { return rescind.Revoked }
+
+func TestKnownTokensBypassNoWrapper(t *testing.T) {
+	node := openMember(t, cluster.Config{DataDir: t.TempDir()})
+	for _, wrapper := range []nodeapi.Checker{refusingWrapper{node}, &refusingWrapper{node}} {
+		if got := nodeapi.CheckerFor(wrapper, rescind.Token{}).Check(rescind.Token{}); got != rescind.Revoked {
+			t.Errorf("%T: got %v, want the wrapper's verdict", wrapper, got)
+		}
+	}
 }
