@@ -1,3 +1,3 @@
 package cli
 
-import _ "rescind/internal/testing/cleanenv"
+import _ "rescind/internal/testing/cleanenv" // No variable of the shell changes a test.
