@@ -185,19 +185,29 @@ benchmarks() {
 
 measurements() { measure "$CI_TEMP" --quick; }
 
-# measure makes the page of everything. Times are not judged here: machines
-# differ. That nothing is lost, leaked, understated, missed or allocated is.
+# measure runs the commands of bench and its lab. Times are not judged here: machines differ. That nothing is lost,
+# leaked, understated, missed or allocated is.
 measure() { # FOLDER [FLAG]
-  local figure json=$1/all.json page=$1/all.html
+  local figure name command failed=0 names=(replicas propagation compare load faults check verify simulate)
+  [ "${2:-}" = --quick ] || names+=(services contention sessions fleet consume start durable)
   need ip iproute2
   need iptables iptables
   mkdir -p "$1"
-  go run ./bench all "${@:2}" --json "$json" --out "$page"
-  for figure in window.lost compare.inprocess.leaked load.violations faults.understated check.false_negatives check.1M.g1.allocs sim.violations; do
-    grep -qE "^ *\"$figure\": 0,?\$" "$json" || { echo "$figure is not 0"; return 1; }
+  for name in "${names[@]}"; do
+    case $name in
+    propagation) command=(./bench propagation --rivals) ;; # With --quick, this flag selects members with disks.
+    load) command=(./bench load) ;;
+    *) command=(./bench/lab "$name") ;;
+    esac
+    go run "${command[@]}" "${@:2}" --json "$1/bench-$name.json" --out "$1/bench-$name.html" || failed=1
   done
-  # One file: nothing in it is elsewhere.
-  ! grep -qiE '<(script|link|img|iframe)|url\(|(src|href)="[^#]' "$page"
+  for figure in window.lost compare.inprocess.leaked load.violations faults.understated check.false_negatives \
+    check.1M.g1.allocs sim.violations; do
+    grep -qE "^ *\"$figure\": 0,?\$" "$1"/bench-*.json || { echo "$figure is not 0"; return 1; }
+  done
+  # Each page is one file: nothing in it is elsewhere.
+  if grep -qiE '<(script|link|img|iframe)|url\(|(src|href)="[^#]' "$1"/bench-*.html; then return 1; fi
+  return $failed
 }
 
 # examples builds and tests a module of its own, so that those who embed Rescind
