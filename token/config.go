@@ -274,7 +274,7 @@ type TrustedIssuer struct {
 	AcceptUnknownStatus bool `json:"accept-unknown-status" yaml:"accept-unknown-status"`
 
 	// PublishedLists are the URIs of the status lists that the Checker's cluster publishes for this issuer's
-	// tokens; see package httpapi. A token that refers to such a list can also be revoked by its list entry; see
+	// tokens, as 'rescind serve' can. A token that refers to such a list can also be revoked by its list entry; see
 	// [StatusReference.Key].
 	PublishedLists []string `json:"-" yaml:"-"`
 

@@ -5,7 +5,7 @@
 // This package is not for applications, which use [rescind/guard].
 //
 // Members and followers both use these terms. They are declared here so that a follower need not import the members'
-// protocol. Programs outside this module use the aliases gossip.Origin, gossip.Position and gossip.StreamProgress.
+// protocol.
 package progress
 
 import (

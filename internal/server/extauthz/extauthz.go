@@ -2,8 +2,8 @@
 // It gives the same answers as /v1/check, and the same metrics count them.
 //
 // [NewGRPCServer] returns a complete server with limits for unauthenticated clients. [NewServer] returns only the
-// service, for registration on your own gRPC server. The package is separate so that programs that embed only httpapi
-// do not compile Envoy's API.
+// service, for registration on another gRPC server. The package is a module of its own, so that the library requires
+// neither gRPC nor Envoy's API.
 package extauthz
 
 import (

@@ -1,7 +1,7 @@
 // Package sessionstore keeps the rows of package sessions, in the table rescind_sessions or in memory. It stores what
 // it is given, and decides nothing: package sessions has the rules.
 //
-// A node owns its store, because the node knows the database and the name of the list. [Of] finds that store.
+// A node owns its store, because the node knows the database and the name of the list. See [Keeper].
 //
 // The list shares the database's pool, so statements wait in a queue for the sessions' share of it. [AsCall] and
 // [AsLogout] decide their place in that queue.

@@ -1,4 +1,4 @@
-// Package apitest is the shared rig for the tests of httpapi and its subpackages.
+// Package apitest is the shared rig for the tests of the packages in internal/server.
 //
 // [New] returns the complete API on a [FakeNode], so a test reaches its package through the real routes and access
 // rules. Each response that passes through [Rig.Send] is checked against the API's general guarantees and against
