@@ -3,7 +3,9 @@ package followguard_test
 import (
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +13,9 @@ import (
 
 	"rescind"
 	"rescind/guard"
+	"rescind/guard/auto"
+	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/proc"
 	"rescind/token"
 )
 
@@ -60,6 +65,34 @@ func TestAGatewayReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
 					}
 				}
 			})
+		}
+	}
+}
+
+func TestAGatewaysAdminAPIReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
+	t.Parallel()
+	const adminToken = "an-admin-token-for-tests"
+	tokenFile := filepath.Join(t.TempDir(), "admin.token")
+	fixtures.ReplaceFile(t, tokenFile, adminToken)
+	login := guard.Config{Issuer: token.TrustedIssuer{Issuer: "https://login.example"}}
+	p := newParent(t, login, "FOLLOW_WRITES=allow")
+
+	for want, own := range map[int]guard.Config{http.StatusCreated: login, http.StatusServiceUnavailable: {}} {
+		addr, err := proc.FreeAddr()
+		must(t, err)
+		mustOpen(t, auto.Open, own, p.follow("ADMIN_ADDR="+addr, "ADMIN_TOKEN_FILE="+tokenFile)...)
+
+		url := "http://" + addr + "/v1/revocations?timeout=1m"
+		request, err := http.NewRequest(http.MethodPost, url, strings.NewReader(`{"scope": "sub", "id": "ada"}`))
+		must(t, err)
+		request.Header.Set("Authorization", "Bearer "+adminToken)
+		request.Header.Set("Content-Type", "application/json")
+		request.Close = true
+		answer, err := http.DefaultClient.Do(request)
+		must(t, err)
+		answer.Body.Close()
+		if answer.StatusCode != want {
+			t.Errorf("with the issuer %q, the admin API answers %d, want %d", own.Issuer.Issuer, answer.StatusCode, want)
 		}
 	}
 }
