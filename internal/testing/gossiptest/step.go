@@ -273,6 +273,9 @@ func (s *Sim) acknowledge(n *node) {
 	if s.opt.Named {
 		return // With named members, Sim.confirm records a revocation once a majority has stored it.
 	}
+	if n.acknowledged == n.core.Durable() {
+		return // Status is too slow to call at every step.
+	}
 	if !n.core.Status().Counted {
 		return // A real node would not report the revocation as complete.
 	}
@@ -283,9 +286,7 @@ func (s *Sim) acknowledge(n *node) {
 			other.lacks = append(other.lacks, a)
 		}
 	}
-	if n.acknowledged < n.core.Durable() {
-		s.note("n%d acknowledges its numbers up to %d", n.index, n.core.Durable())
-	}
+	s.note("n%d acknowledges its numbers up to %d", n.index, n.core.Durable())
 	n.acknowledged = n.core.Durable()
 }
 
