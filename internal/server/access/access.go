@@ -116,28 +116,6 @@ func New(cfg Config, old *Rules) (*Rules, error) {
 	}, nil
 }
 
-// WithAdmins returns a copy of the rules in which list replaces Config.Admins.
-func (ru *Rules) WithAdmins(list []parties.Admin) (*Rules, error) {
-	named, err := knownAdmins(list)
-	if err != nil {
-		return nil, err
-	}
-	next := *ru
-	next.admins = ru.admins.with(named)
-	return &next, nil
-}
-
-// WithClients returns a copy of the rules in which list replaces Config.Clients.
-func (ru *Rules) WithClients(list []parties.Client) (*Rules, error) {
-	clients, err := newClients(list, ru.clients, ru.stats)
-	if err != nil {
-		return nil, err
-	}
-	next := *ru
-	next.clients = clients
-	return &next, nil
-}
-
 // Public returns a copy of the rules that recognises no administrator, for a public listener.
 func (ru *Rules) Public() *Rules {
 	public := *ru

@@ -53,8 +53,8 @@ func newAdmins(cfg Config, old *admins) (admins, error) {
 		return admins{}, err
 	}
 	next := admins{
-		scope: cfg.AdminScope, certificates: certificates,
-		on: old.on || cfg.AdminToken != nil || cfg.AdminScope != "" || certificates != nil,
+		named: named, scope: cfg.AdminScope, certificates: certificates,
+		on: old.on || cfg.AdminToken != nil || len(named) > 0 || cfg.AdminScope != "" || certificates != nil,
 	}
 	if cfg.AdminToken != nil {
 		if err := checkAdminToken(cfg.AdminToken); err != nil {
@@ -62,14 +62,7 @@ func newAdmins(cfg Config, old *admins) (admins, error) {
 		}
 		next.fixed = []knownAdmin{{operator, sha256.Sum256(cfg.AdminToken)}}
 	}
-	return next.with(named), nil
-}
-
-// with returns a copy of the admins in which the named administrators are replaced.
-func (ad admins) with(named []knownAdmin) admins {
-	ad.named = named
-	ad.on = ad.on || len(named) > 0
-	return ad
+	return next, nil
 }
 
 func checkAdminToken(secret []byte) error {

@@ -19,7 +19,7 @@ func TestNamedAdmins(t *testing.T) {
 	if got := status(alice); got != http.StatusForbidden {
 		t.Errorf("without admins: %d", got)
 	}
-	if err := r.API.SetAdmins([]httpapi.Admin{{Name: "alice", SHA256: apitest.Digest(alice)},
+	if err := setAdmins(r, []httpapi.Admin{{Name: "alice", SHA256: apitest.Digest(alice)},
 		{Name: "bob", SHA256: apitest.Digest(bob)}}); err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,7 @@ func TestNamedAdmins(t *testing.T) {
 		t.Errorf("the audit line is %s", log)
 	}
 	// Rotated: bob has a new token, alice has left.
-	if err := r.API.SetAdmins([]httpapi.Admin{{Name: "bob", SHA256: apitest.Digest(bob + "2")}}); err != nil {
+	if err := setAdmins(r, []httpapi.Admin{{Name: "bob", SHA256: apitest.Digest(bob + "2")}}); err != nil {
 		t.Fatal(err)
 	}
 	if status(alice) != 401 || status(bob) != 401 || status(bob+"2") != 200 {
@@ -43,7 +43,7 @@ func TestNamedAdmins(t *testing.T) {
 		{{Name: "a", SHA256: apitest.Digest(bob)}, {Name: "a", SHA256: apitest.Digest(alice)}}, {{Name: "a", SHA256: bob}},
 		{{Name: "a", SHA256: apitest.Digest(bob)[1:]}},
 	} {
-		err := r.API.SetAdmins(bad)
+		err := setAdmins(r, bad)
 		if err == nil || strings.Contains(err.Error(), bob) {
 			t.Errorf("%+v: %v", bad, err)
 		}
@@ -52,7 +52,7 @@ func TestNamedAdmins(t *testing.T) {
 		t.Error("a list that was refused took effect")
 	}
 	// Without any the endpoints stay closed, and say 401.
-	if err := r.API.SetAdmins(nil); err != nil || status(bob+"2") != 401 {
+	if err := setAdmins(r, nil); err != nil || status(bob+"2") != 401 {
 		t.Error("open after the last admin has left")
 	}
 }
@@ -60,7 +60,7 @@ func TestNamedAdmins(t *testing.T) {
 func TestRateLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := apitest.New(t, func(c *httpapi.Config) { c.AdminRate, c.ClientRate = 1, 1 })
-		if err := r.API.SetAdmins([]httpapi.Admin{{Name: "alice",
+		if err := setAdmins(r, []httpapi.Admin{{Name: "alice",
 			SHA256: apitest.Digest("token-of-alice-0123456789")}}); err != nil {
 			t.Fatal(err)
 		}
@@ -113,4 +113,10 @@ func TestAdminsByScope(t *testing.T) {
 	off := apitest.New(t)
 	apitest.WantStatus(t, off.Do("GET", "/v1/cluster", apitest.AccessToken(t, "scope", "revoke:any"), "", ""),
 		http.StatusUnauthorized)
+}
+
+func setAdmins(r *apitest.Rig, list []httpapi.Admin) error {
+	cfg := r.Config
+	cfg.Admins = list
+	return r.API.Reconfigure(cfg)
 }

@@ -132,13 +132,14 @@ func TestSignInIsLimited(t *testing.T) {
 func TestAWithdrawnTokenEndsItsSession(t *testing.T) {
 	r := apitest.New(t)
 	const secret = "another-operator-0123456789"
-	admins := []httpapi.Admin{{Name: "grace", SHA256: apitest.Digest(secret)}}
-	if err := r.API.SetAdmins(admins); err != nil {
+	withGrace := r.Config
+	withGrace.Admins = []httpapi.Admin{{Name: "grace", SHA256: apitest.Digest(secret)}}
+	if err := r.API.Reconfigure(withGrace); err != nil {
 		t.Fatal(err)
 	}
 	cookie := r.SignIn(secret)
 	apitest.WantStatus(t, r.Page("GET", "/dashboard/check", cookie, nil), http.StatusOK)
-	if err := r.API.SetAdmins(nil); err != nil {
+	if err := r.API.Reconfigure(r.Config); err != nil {
 		t.Fatal(err)
 	}
 	apitest.WantStatus(t, r.Page("GET", "/dashboard/check", cookie, nil), http.StatusSeeOther)

@@ -180,8 +180,7 @@ func TestClientSecretsAreRemembered(t *testing.T) {
 // out whose secret was right before; a change of the clients forgets neither.
 func TestGuessingSecretsIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var list []httpapi.Client
-		r := apitest.New(t, apitest.WithClients(t), func(c *httpapi.Config) { list = c.Clients })
+		r := apitest.New(t, apitest.WithClients(t))
 		const (
 			server   = "https://rs.example/a b"
 			tryBurst = 20
@@ -224,7 +223,8 @@ func TestGuessingSecretsIsBounded(t *testing.T) {
 				t.Errorf("%s: %d, want %d", c.name, got, c.want)
 			}
 		}
-		if err := r.API.SetClients(append(list, httpapi.Client{ID: "more"})); err != nil {
+		r.Config.Clients = append(r.Config.Clients, httpapi.Client{ID: "more"})
+		if err := r.API.Reconfigure(r.Config); err != nil {
 			t.Fatal(err)
 		}
 		if got := introspect(server, apitest.GuestSecret, here); got != http.StatusOK {
@@ -233,8 +233,8 @@ func TestGuessingSecretsIsBounded(t *testing.T) {
 		if got := introspect(server, "guess", here); got != http.StatusTooManyRequests {
 			t.Errorf("a guess after a change: %d", got)
 		}
-		if err := r.API.SetClients([]httpapi.Client{{ID: server, SecretHash: apitest.SecretHash(t, "another"),
-			Introspect: true}}); err != nil {
+		r.Config.Clients = []httpapi.Client{{ID: server, SecretHash: apitest.SecretHash(t, "another"), Introspect: true}}
+		if err := r.API.Reconfigure(r.Config); err != nil {
 			t.Fatal(err)
 		}
 		if got := introspect(server, apitest.GuestSecret, there); got != http.StatusUnauthorized {
