@@ -66,6 +66,8 @@ func newFleet(t *testing.T, kind sqltest.Kind) *fleet {
 		Env: []string{
 			"GOMAXPROCS=1",  // The ticks that measure a wait then stop whenever the request cannot run.
 			site.ServeStale, // The judge compares the answers of stale replicas with the staleness that they state.
+
+			"RESCIND_STORE_EMPTY_UNTIL=" + fixtures.EmptyUntilText(), // Users log in before the first replica starts.
 		},
 	})
 	f.Steady = true // While the database is down, checks work.

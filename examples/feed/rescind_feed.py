@@ -511,7 +511,7 @@ class Feed:
 
     def _raises(self) -> list[tuple[int, int]]:
         """Returns the times at which the list's lifetime was raised, each with the former lifetime."""
-        held = []
+        held: list[tuple[int, int]] = []
         while record := self._records.get(
                 self.digests.of("jti", "urn:rescind:retired-key", f"lifetime raise {len(held)}")):
             held.append(record)

@@ -1,4 +1,4 @@
-package integration_test
+package followers_test
 
 import (
 	"context"

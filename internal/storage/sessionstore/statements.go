@@ -54,13 +54,14 @@ var (
 		MySQL:    `SELECT id FROM rescind_sessions` + mysqlByUser + `user_id = $2 AND ` + sqldb.MySQLIsPrimary,
 	}
 
-	// MySQL counts in its index alone. It would take ten times as long if it also visited each row.
+	// MySQL counts in its index alone. It would take ten times as long if it also visited each row. The subquery repeats
+	// the list of users, because MySQL would otherwise scan a table without statistics once for each of them.
 	selectTallies = sqldb.SQL{
 		Postgres: `SELECT user_id, COUNT(*), bool_or(token_hash = '') FROM rescind_sessions
 			WHERE cluster = $1 AND user_id` + postgresIn + ` AND ` + sqldb.PostgresIsPrimary + ` GROUP BY user_id`,
 		MySQL: `SELECT user_id, COUNT(*), IF(COUNT(*) > ` + strconv.Itoa(FewRows) + `, 0,
-			EXISTS (SELECT 1 FROM rescind_sessions` + mysqlByUser + `user_id = own.user_id AND token_hash = ''))
-			FROM rescind_sessions AS own` + mysqlByUser + `user_id` + mysqlIn + ` AND ` + sqldb.MySQLIsPrimary + `
+			user_id IN (SELECT user_id FROM rescind_sessions` + mysqlByUser + `user_id` + mysqlIn + ` AND token_hash = ''))
+			FROM rescind_sessions` + mysqlByUser + `user_id` + mysqlIn + ` AND ` + sqldb.MySQLIsPrimary + `
 			GROUP BY user_id`,
 	}
 
