@@ -200,8 +200,8 @@ func (m *memoryMembership) startList(now time.Duration) {
 	m.core.heartbeats.sendBy(now)
 }
 
-// applyEmptyUntil removes the start time of a list that started before Memory.EmptyUntil. The peers then copy this list,
-// as they would any older one. A list that descends from a store leaves its start time to that store's records.
+// applyEmptyUntil removes the start time of a list that started before Memory.EmptyUntil. The peers then copy this
+// list, as they would any older one. A list that descends from a store leaves its start time to that store's records.
 func (m *memoryMembership) applyEmptyUntil(now time.Duration) {
 	isCovered := m.start > Always && m.start < m.core.cfg.Memory.EmptyUntil
 	isSettled := !m.decisions.Provisional && !m.decisions.AwaitsOlderList

@@ -39,8 +39,8 @@ type registeredClaims struct {
 }
 
 // BenchmarkProtect compares Protect and a handler that calls ClaimsFrom with the usual middleware for golang-jwt, which
-// checks no revocations. The guard's list has 100,000 records. The two take turns and are charged CPU time, so the ratio
-// holds on a busy machine.
+// checks no revocations. The guard's list has 100,000 records. The two take turns and are charged CPU time, so the
+// ratio holds on a busy machine.
 func BenchmarkProtect(b *testing.B) {
 	for _, users := range []int{1000, 100_000} {
 		headers := make([]string, users)

@@ -57,9 +57,9 @@ type Config struct {
 	// that require a claim or an algorithm, such as jwt.WithAudience. Logouts ignore them. Only ParseWithClaims applies
 	// the options for decoding and for times.
 	//
-	// They can add checks, but remove none of the guard's. The exception is jwt.WithLeeway, which relaxes exp and nbf by at
-	// most rescind.MaxLeeway. A longer leeway would be unsafe, because the record of a logout may be dropped soon after the
-	// token's exp plus rescind.MaxLeeway.
+	// They can add checks, but remove none of the guard's. The exception is jwt.WithLeeway, which relaxes exp and nbf by
+	// at most rescind.MaxLeeway. A longer leeway would be unsafe, because the record of a logout may be dropped soon after
+	// the token's exp plus rescind.MaxLeeway.
 	ParserOptions []jwt.ParserOption
 
 	// Issuer holds public keys, a provider's URL, a preset and all finer settings. Leave it empty if Secret is all

@@ -14,8 +14,8 @@ type Raise struct {
 	Former time.Duration
 }
 
-// RaiseKey names the record of a list's raise number n, which counts from 0 without gaps. The key reuses the issuer name
-// of retired keys, because earlier releases warn of an unknown issuer name.
+// RaiseKey names the record of a list's raise number n, which counts from 0 without gaps. The key reuses the issuer
+// name of retired keys, because earlier releases warn of an unknown issuer name.
 func RaiseKey(n int) rescind.Key {
 	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: RetiredKeyIssuer, ID: "lifetime raise " + strconv.Itoa(n)}
 }

@@ -78,8 +78,8 @@
 //
 // Refuse a token whose iat is before the list's start time, which is the later of two times. Both are in records of the
 // scope jti and the issuer urn:rescind:retired-key, and either record may be absent. One time is the issued_before of
-// "list start". The other is 2^43 minus the issued_before of "list creation". A start time of 1 refuses no token. A token
-// without a time of issue counts as issued Rescind-Max-Lifetime before its exp.
+// "list start". The other is 2^43 minus the issued_before of "list creation". A start time of 1 refuses no token. A
+// token without a time of issue counts as issued Rescind-Max-Lifetime before its exp.
 //
 // The same scope and issuer may have the records "lifetime raise 0", "lifetime raise 1" and so on, without gaps. Refuse
 // a token whose iat is before such a record's issued_before, if it lives longer than that record's expiry minus 2^42.

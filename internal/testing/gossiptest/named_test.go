@@ -79,8 +79,8 @@ func TestDataDirThatWentBack(t *testing.T) {
 }
 
 // One of four members is removed and stopped immediately, while another loses its data directory. The remaining two
-// intersect every majority of four, but internal/testing/model shows that they could still miss a record. They must wait and
-// report for whom, and continue once the stopped member returns or an administrator accepts the loss.
+// intersect every majority of four, but internal/testing/model shows that they could still miss a record. They must
+// wait and report for whom, and continue once the stopped member returns or an administrator accepts the loss.
 func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 	t.Parallel()
 	for name, mend := range map[string]func(scenario){

@@ -49,10 +49,11 @@
 // [Explore] searches breadth first, so every counterexample is a shortest one. It keeps only a 64-bit hash of each
 // state. Among a hundred million states, the probability of a collision is three in ten thousand.
 //
-// "go test ./internal/testing/model" explores the small configurations, and ".ci/step model" explores all of them, up to 40
-// million states each. Two searches reach that limit without a violation and are incomplete: Streams with one crash
-// (complete to 19 steps), and three members with three replacements, two of the same name (complete to 24 steps). The
-// searches of Overlaps with four or five members and two numbers, or with three numbers, may stop at that limit too.
+// "go test ./internal/testing/model" explores the small configurations, and ".ci/step model" explores all of them, up
+// to 40 million states each. Two searches reach that limit without a violation and are incomplete: Streams with one
+// crash (complete to 19 steps), and three members with three replacements, two of the same name (complete to 24 steps).
+// The searches of Overlaps with four or five members and two numbers, or with three numbers, may stop at that limit
+// too.
 //
 // # Why each rule exists
 //

@@ -12,8 +12,8 @@ import (
 	"rescind/token/jwe"
 )
 
-// DemoIssuer is the issuer of 'rescind dev' and 'rescind keys token'. It mints tokens for no other API, so its entry needs
-// no audience.
+// DemoIssuer is the issuer of 'rescind dev' and 'rescind keys token'. It mints tokens for no other API, so its entry
+// needs no audience.
 const DemoIssuer = "https://demo.rescind.invalid"
 
 // newVerifier returns a verifier that trusts tokens.issuers and own, which holds the node's own issuer if there is one.
