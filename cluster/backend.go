@@ -12,16 +12,21 @@ import (
 	"rescind/internal/replica"
 )
 
-// backend is all that depends on a node's store. openBackend chooses one, and the choice never changes:
+// backend is most of what depends on a node's store. openBackend chooses one, and the choice never changes:
 //
 //	databaseBackend   database_*.go   the application's SQL database
 //	memoryBackend     memory_*.go     no store
 //	diskBackend       disk_*.go       a data directory
 //	jetStreamBackend  jetstream_*.go  a JetStream stream
 //
-// Apart from the code that reads the Config, and the table in plan.go, no other file asks which store the node has. No
-// backend embeds another. Each embeds backendDefaults, which has what most stores do alike, such as beginCommit. So a
-// backend's files show only what is special about its store.
+// No backend embeds another. Each embeds backendDefaults, which has what most stores do alike, such as beginCommit. So
+// a backend's files show only what is special about its store.
+//
+// A new store needs a backend, and its storage must pass internal/testing/storetest. Also look at the other code that
+// asks which store the node has: the Config's own, plan.go, revoke.go, creation.go and node.go.
+//
+// A new SQL database needs a dialect instead of a backend. internal/storage/sqldb/dialect.go hard-codes two, so extend
+// every sqldb.SQL, and every use of Server.IsPostgres, where false now means MySQL.
 type backend interface {
 	storage    // storage.go
 	membership // opencluster.go

@@ -157,7 +157,7 @@ func (c Config) validate() error {
 	if err := crosssite.CheckEntries("Config.TrustedOrigins", c.TrustedOrigins); err != nil {
 		return err
 	}
-	for _, claim := range c.AllowMissing {
+	for _, claim := range c.AllowMissing { // token/missing.go has the rule for each claim.
 		if !slices.Contains(issuertext.NeededClaims(), claim) {
 			return fmt.Errorf(`the list Config.AllowMissing has %.20q; it takes only "sub", "iat" and "sid", also where `+
 				"your tokens name those claims differently", claim)
@@ -231,7 +231,7 @@ func (c Config) trustedIssuer() (token.TrustedIssuer, error) {
 	if isStated := accessLifetime == issuer.AccessLifetime; isStated {
 		allowed = append(slices.Clip(allowed), "iat")
 	}
-	issuer.RefuseMissing = issuertext.NeededClaims(allowed...)
+	issuer.RefuseMissing = issuertext.NeededClaims(allowed...) // token/missing.go enforces this.
 	issuer.AccessLifetime = accessLifetime
 	issuer.RefreshLifetime = cmp.Or(c.Issuer.RefreshLifetime, c.Lifetime-issuer.RefreshWindow)
 	return issuer, nil

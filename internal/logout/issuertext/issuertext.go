@@ -105,6 +105,10 @@ func statedAuthTime(i token.TrustedIssuer) *bool {
 }
 
 // NeededClaims returns the claims that guard.Config.AllowMissing may list, apart from those in except.
+//
+// A stored text lists only the claims that its guard allows, and requires the rest of this list. So adding a claim here
+// changes what old rows mean: they would all require it. Give a new claim its own member in the type claims. Also name
+// it in the comment of guard.Config.AllowMissing, and in the error for an unknown entry there.
 func NeededClaims(except ...string) []string {
 	isExcepted := func(claim string) bool { return slices.Contains(except, claim) }
 	return slices.DeleteFunc([]string{"sub", "iat", "sid"}, isExcepted)

@@ -5,7 +5,7 @@
 //	return e.Serve(w, r, what, e.SenderOf(r, logout.Administrator), wait)
 //
 // The audit log always records the caller, the caller's address and the endpoint. The status is 200 or 201 only if
-// the revocation is on disk on as many nodes as the caller asked for.
+// as many nodes as the caller asked for have confirmed the revocation. Nodes without a store hold it only in memory.
 package revoke
 
 import (

@@ -8,9 +8,10 @@ var LogTables = sqldb.Tables{
 	Create: sqldb.SQL{Postgres: postgresTables, MySQL: mysqlTables},
 }
 
-// statement names what a dialect must be able to do. The argument $1 is always the cluster's name, and the comments
-// list the further arguments and the columns of the result. Times are by the database's clock, and in Unix seconds
-// unless the comment says otherwise.
+// statement names what postgres.go and mysql.go must be able to do. Package sqldb knows only those two dialects.
+//
+// The argument $1 is always the cluster's name, and the comments list the further arguments and the columns of the
+// result. Times are by the database's clock, and in Unix seconds unless the comment says otherwise.
 //
 // A query returns no row from a server that refuses writes, because such a server may lack the latest logouts.
 type statement int

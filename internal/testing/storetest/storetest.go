@@ -1,5 +1,5 @@
-// Package storetest is the conformance suite for a node's durable storage. The data directory and the shared log both
-// run it. The package also has [BlankDisk], for tests that need a member but no storage.
+// Package storetest is the conformance suite for a node's durable storage. The data directory, the shared log and the
+// SQL log (in e2e/sqlstore) run it. The package also has [BlankDisk], for tests that need a member but no storage.
 package storetest
 
 import (
@@ -16,7 +16,7 @@ import (
 	"rescind/internal/storage/durable"
 )
 
-// Store is what both offer.
+// Store is what all three offer.
 type Store interface {
 	Identity() durable.Identity
 	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]durable.Watermark, error)
