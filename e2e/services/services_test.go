@@ -142,22 +142,26 @@ func TestBanAfterTheLoginServiceWasAtZero(t *testing.T) {
 		login := s.newLogin("login")
 		serve(login)
 		orders := s.newService("orders", "followguard", s.following(login)...)
+		serving := s.newService("serving", "followguard",
+			append(s.following(login), "RESCIND_CHECKS_ON_STALE=serve")...)
 		rejecting := s.newService("rejecting", "followguard",
 			append(s.following(login), "RESCIND_CHECKS_ON_STALE=reject", "RESCIND_CHECKS_MAX_STALENESS=20s")...)
-		serve(orders, rejecting)
+		serve(orders, serving, rejecting)
 		u := login.logIn()
 
 		login.Stop()
-		rejecting.Await("the stale follower refuses", func() bool {
-			return rejecting.send("GET /v1/check", u.Raw).status == http.StatusServiceUnavailable
-		})
-		if orders.check(u) {
+		for _, v := range []*service{orders, rejecting} {
+			v.Await("the stale follower refuses", func() bool {
+				return v.send("GET /v1/check", u.Raw).status == http.StatusServiceUnavailable
+			})
+		}
+		if serving.check(u) {
 			s.Error("a follower without a parent gives the promise")
 		}
 
 		serve(login)
 		login.end(u, "ban")
-		check(u, orders, rejecting)
+		check(u, orders, serving, rejecting)
 	})
 }
 
