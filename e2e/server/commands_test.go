@@ -11,6 +11,7 @@ import (
 
 	"rescind/cmd/node/e2e/internal/judge"
 	"rescind/cmd/node/e2e/internal/site"
+	"rescind/internal/testing/fixtures"
 )
 
 // says runs a command against the first node, and returns its standard output. The command must end with that exit
@@ -71,7 +72,9 @@ func TestCommands(t *testing.T) {
 	c.says(2, "no token", "", "check")
 
 	// Print tables.
-	c.says(0, "revocations  5 of", "", "status")
+	fixtures.Eventually(t, "the status counts five revocations, and the link of the issuer's name", func() bool {
+		return strings.Contains(c.says(0, "revocations  ", "", "status"), "revocations  6 of")
+	})
 	c.says(0, "NAME", "", "members")
 	var view struct{ Members []any }
 	c.decode(c.says(0, "", "", "members", "--json"), &view)

@@ -22,6 +22,7 @@ import (
 	"rescind/guard/sessions"
 	"rescind/guard/sqlguard"
 	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 	"rescind/internal/wiring/config"
@@ -150,6 +151,17 @@ func TestCommandsAnswerAsAnAdminPortDoes(t *testing.T) {
 	})
 }
 
+// recordsOfIssuers counts the records of a replica, without the links of names that a guard adds in the background.
+func recordsOfIssuers(r replica) (count int) {
+	ofLinks := r.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: recordfmt.RetiredKeyIssuer}).Issuer()
+	for issuer, held := range r.Holdings() {
+		if issuer != ofLinks {
+			count += held.Records
+		}
+	}
+	return count
+}
+
 // The command and the guard each get a copy of one list, and must store the same records in it.
 func TestCommandsStoreWhatAGuardStores(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
@@ -178,9 +190,8 @@ func TestCommandsStoreWhatAGuardStores(t *testing.T) {
 		repeatUntilStored(t, g.Reinstate, "eve")
 		g.Close()
 
-		got, want := open(t, d), open(t, copied)
-		if got.Status().Total != want.Status().Total {
-			t.Errorf("the commands leave %d records, and the guard %d", got.Status().Total, want.Status().Total)
+		if got, want := recordsOfIssuers(open(t, d)), recordsOfIssuers(open(t, copied)); got != want || got == 0 {
+			t.Errorf("the commands leave %d records, and the guard %d", got, want)
 		}
 		a := p.start(t, d)
 		a.wantRefused(t,
