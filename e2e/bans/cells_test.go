@@ -68,6 +68,9 @@ func (s *site) play() []row {
 	if s.fleet == upgraded {
 		s.apiProgram.stop()
 		s.secondProgram.stop()
+		if s.api.name == "" && s.second.name != "" {
+			s.second.alias = s.api.issuer() // Without this upgrade step, the program would miss bans, and not start.
+		}
 		s.start(false)
 	}
 	s.awaitLog(s.apiProgram, s.secondProgram)

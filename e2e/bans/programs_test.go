@@ -213,7 +213,7 @@ func (s *site) launchService(own settings, isOld bool, args, env []string) *prog
 	}
 	addr := launch.FreeAddr(s)
 	cmd := exec.Command(path, append(args, "-addr", addr, "-lifetime", "1h")...)
-	cmd.Env = append(env, "SECRET="+own.secret, "ISSUER="+own.name)
+	cmd.Env = append(env, "SECRET="+own.secret, "ISSUER="+own.name, "ALIAS="+own.alias)
 
 	p := s.run(cmd, addr)
 	p.isOld = isOld

@@ -47,6 +47,9 @@ func main() {
 func run(ctx context.Context) (err error) {
 	cfg := guard.Config{Secret: []byte(os.Getenv("SECRET")), Lifetime: *lifetime}
 	cfg.Issuer.Issuer = os.Getenv("ISSUER")
+	if alias := os.Getenv("ALIAS"); alias != "" {
+		cfg.Issuer.IssuerAliases = []string{alias}
+	}
 	if *driver != "" {
 		if cfg.DB, err = sql.Open(*driver, *dsn); err != nil {
 			return err
