@@ -85,7 +85,7 @@ func TestLibraryBlocksNameTheirLanguage(t *testing.T) {
 // compiledSources returns the text of all files in which a fragment may stand, as withoutSpacing writes it.
 func compiledSources(t *testing.T) string {
 	t.Helper()
-	sources := files(t, "examples", ".go")
+	sources := append(files(t, "examples", ".go"), "token/tokengrpc/shown_test.go")
 	for _, file := range files(t, "internal/testing/manual", ".go") {
 		if strings.HasPrefix(path.Base(file), "shown_") {
 			sources = append(sources, file)

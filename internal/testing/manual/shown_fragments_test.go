@@ -17,7 +17,6 @@ import (
 	"rescind/guard/guardmetrics"
 	"rescind/guard/sessions"
 	"rescind/token"
-	"rescind/token/tokengrpc"
 )
 
 // This file has the fragments of docs/library that only need to compile. A function's parameters are the variables that
@@ -108,8 +107,6 @@ func _(ctx context.Context, g *guard.Guard, raw string, handler http.Handler, op
 	_ = g.Middleware(token.OutliveLogout())
 	_, _ = token.FromContext(ctx)
 	_, _ = g.Check(ctx, raw)
-	_ = tokengrpc.UnaryServerInterceptor(g.Verifier())
-	_ = tokengrpc.StreamServerInterceptor(g.Verifier(), tokengrpc.EndWithToken(g.Node().(token.Watcher)))
 }
 
 // the tables of followers.md and sessions.md
