@@ -21,11 +21,11 @@ func logOutInALoop(t *testing.T, g *guard.Guard, user, claim string, run int) st
 	t.Helper()
 	for i := 0; ; i++ {
 		raw := mint(claims{"sub": user, claim: fmt.Sprint(user, run, i)})
-		if got := call(g.Logout, "/", raw); got.Code != 200 {
+		if got := logOut(g.Logout, raw); got.Code != 200 {
 			want(t, got, 429, "log out everywhere")
 			return raw
 		}
-		want(t, call(g.Logout, "/", raw), 200, "") // A repeat is free.
+		want(t, logOut(g.Logout, raw), 200, "") // A repeat is free.
 	}
 }
 

@@ -232,7 +232,7 @@ func TestRetryAtAFollowerIsUnconfirmedToo(t *testing.T) {
 		t.Errorf("one disk holds the record, and the retry gets %d %s", got.Code, got.Body)
 	}
 	wantErr(t, node.SetPolicy(follower.Policy{Ack: rescind.AckLocal}), nil)
-	want(t, call(atFollower.Logout, "/", raw), 200, `"confirmed":true`)
+	want(t, logOut(atFollower.Logout, raw), 200, `"confirmed":true`)
 }
 
 func TestAClientCannotWeakenItsLogout(t *testing.T) {

@@ -93,7 +93,7 @@ func TestGuardLogsRevocationsUnderAnotherName(t *testing.T) {
 		node := rescindtest.NewNode(time.Now)
 		named := newGuard(t, node, guard.Config{Issuer: token.TrustedIssuer{Issuer: "shop"}})
 		synctest.Wait()
-		want(t, call(newGuard(t, node, guard.Config{}).Logout, "/", mint(claims{"sub": "ada", "iss": "shop"})), 200, "")
+		want(t, logOut(newGuard(t, node, guard.Config{}).Logout, mint(claims{"sub": "ada", "iss": "shop"})), 200, "")
 		<-time.After(5 * time.Minute)
 		wantErr(t, named.Close(), nil)
 	})
@@ -151,13 +151,13 @@ func TestLogoutWarnsOfUserWhoLooksPrefixed(t *testing.T) {
 		for _, user := range []string{"acme:2", "acme:3"} {
 			want(t, call(me(g), "/", mint(claims{"sub": user, "tenant": "globex"})), 200, "")
 		}
-		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "2", "tenant": "acme"})), 200, "")
+		want(t, logOut(g.LogoutEverywhere, mint(claims{"sub": "2", "tenant": "acme"})), 200, "")
 		if got := log.String(); !strings.Contains(got, "contain a colon") || strings.Count(got, "contains a colon") != 1 {
 			t.Errorf("the log has:\n%s", got)
 		}
 
 		log.Reset()
-		want(t, call(g.LogoutEverywhere, "/", mint(claims{"sub": "2", "tenant": "globex"})), 200, "")
+		want(t, logOut(g.LogoutEverywhere, mint(claims{"sub": "2", "tenant": "globex"})), 200, "")
 		if strings.Contains(log.String(), "colon") {
 			t.Errorf("after the logout of another tenant's user, the log has:\n%s", log)
 		}

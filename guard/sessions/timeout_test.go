@@ -11,6 +11,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/sessions"
 	"rescind/internal/storage/sessionstore"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -107,6 +108,8 @@ type recordingNode struct {
 }
 
 func (n *recordingNode) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	n.last = r
+	if r.Issuer != recordfmt.RetiredKeyIssuer { // The verifier stores those records in the background.
+		n.last = r
+	}
 	return n.Node.Revoke(ctx, r, ack)
 }

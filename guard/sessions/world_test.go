@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/sessions"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/sessionstore"
 	"rescind/rescindtest"
 )
@@ -139,6 +140,9 @@ func (n *worldNode) Revoke(ctx context.Context, r rescind.Revocation, ack rescin
 }
 
 func (n *worldNode) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
+	if s.Issuer == recordfmt.RetiredKeyIssuer { // The verifier stores such a record in the background, for no user.
+		return n.Node.Suspend(ctx, s, ack)
+	}
 	return n.decide(s.Key(), true, func(node *rescindtest.Node) (rescind.Receipt, error) {
 		return node.Suspend(ctx, s, ack)
 	})
