@@ -10,8 +10,8 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/sessions"
-	"rescind/internal/storage/sessionstore"
 	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/storage/sessionstore"
 	"rescind/rescindtest"
 	"rescind/token"
 )

@@ -31,9 +31,9 @@ var names = slices.Concat(
 
 	// The examples and the tests' programs read these.
 	[]string{
-		"ADDR", "ADMIN_TOKEN_FILE", "AUTH_SECRET", "DATABASE_DSN", "DATABASE_URL", "FOLLOWER", "ISSUER", "JWT_SECRET",
-		"KEYS", "LIFETIME", "LISTEN_ADDR", "LOGIN", "NODES", "ORIGIN", "PARENTS", "PASSWORD", "PORT", "PRIVATE_KEY",
-		"PUBLIC_KEY", "SECRET", "SHUTDOWN_DELAY",
+		"ADDR", "ADMIN_TOKEN_FILE", "ALIAS", "AUTH_SECRET", "DATABASE_DSN", "DATABASE_URL", "FOLLOWER", "ISSUER",
+		"JWT_SECRET", "KEYS", "LIFETIME", "LISTEN_ADDR", "LOGIN", "NODES", "ORIGIN", "PARENTS", "PASSWORD", "PORT",
+		"PRIVATE_KEY", "PUBLIC_KEY", "SECRET", "SHUTDOWN_DELAY",
 	},
 
 	// Shells and HTTP clients read these.
