@@ -157,6 +157,27 @@ func TestWaitingCallsShareAQuery(t *testing.T) {
 	}
 }
 
+func TestALogoutsTurnServesOnlyLogouts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		queries := 0
+		l := echo(t, &queries)
+		var calls sync.WaitGroup
+		for _, ctx := range []context.Context{AsCall(t.Context()), AsLogout(t.Context())} {
+			calls.Go(func() {
+				if _, err := l.do(ctx, "key"); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		synctest.Wait()
+		l.queue.leave()
+		calls.Wait()
+		if queries != 2 {
+			t.Errorf("a logout and another call have made %d queries, want 2", queries)
+		}
+	})
+}
+
 func TestAQueryHasAtMostMaxKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queries := 0
