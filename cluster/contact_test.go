@@ -92,7 +92,7 @@ func TestAKilledReplicaCostsNoService(t *testing.T) {
 	})
 }
 
-// A replica with ServeStale confirms logouts and paces its heartbeats like one of release 0.13.
+// The rollout turns ServeStale off, which changes how a replica confirms logouts and paces its heartbeats.
 func TestARolloutInMemoryRefusesNoCheck(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		r := newRigWith(t, 3, true, false, func(c *Config) { inMemory(c); c.ServeStale = true })

@@ -20,8 +20,8 @@ import (
 // earlier one wins. So nodes that start together need not agree on who creates the list, and a list that is written
 // back or met later gets its own start time back.
 //
-// Releases up to 0.13 write no such record. Their lists get one without a start time, so that an upgrade logs nobody
-// out.
+// The stores of releases up to 0.13 have no such record. They get one without a start time, so that an upgrade logs
+// nobody out.
 //
 // Only the loop calls its methods.
 type listCreator struct {
@@ -62,15 +62,12 @@ func (c *listCreator) create(core *gossip.Core) {
 			return
 		}
 		creation := recordfmt.Creation{At: rescind.MillisOf(c.cfg.Now()), Start: core.InMemory().ListStart()}
-		if c.joinsOlderList(core.Members(steady())) {
-			creation.At = recordfmt.Always
-		}
 		c.write(c.replica.CreationRecord(creation))
 	case !c.stored.isNew:
 		c.write(c.replica.CreationRecord(older))
 	case !core.Synced() && !c.isLastToWait: // A peer may yet supply a list.
 		return
-	case c.joinsOlderList(core.Members(steady())):
+	case c.hasServedBefore(core.Members(steady())):
 		c.write(c.replica.CreationRecord(older))
 	default:
 		c.createNew()
@@ -78,13 +75,13 @@ func (c *listCreator) create(core *gossip.Core) {
 	c.isPending = false
 }
 
-// joinsOlderList reports whether a node that writes no creation record serves this list, or may have served it.
-func (c *listCreator) joinsOlderList(members []gossip.Member) bool {
-	isOlder := func(m gossip.Member) bool { return m.Protocol != 0 && !m.KeepsCreation }
+// hasServedBefore reports whether a store without records has served a list. The marks of the nodes that are starting
+// beside this one do not show that.
+func (c *listCreator) hasServedBefore(members []gossip.Member) bool {
 	isUnknown := func(o gossip.Origin) bool {
-		return !slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Origin == o && m.KeepsCreation })
+		return !slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Origin == o && m.Protocol != 0 })
 	}
-	return slices.ContainsFunc(members, isOlder) || slices.ContainsFunc(c.stored.earlierWriters, isUnknown)
+	return slices.ContainsFunc(c.stored.earlierWriters, isUnknown)
 }
 
 func (c *listCreator) createNew() {

@@ -219,21 +219,21 @@ func TestUpgradeGivesAnEmptyListNoStartTime(t *testing.T) {
 }
 
 func TestNewStoreRecognisesAnOlderList(t *testing.T) {
-	current := gossip.Member{Origin: 1, Protocol: 9, KeepsCreation: true}
+	current := gossip.Member{Origin: 1, Protocol: 9}
+	unheard := []gossip.Member{{Origin: 1}}
 	for name, c := range map[string]struct {
 		members []gossip.Member
 		writers []gossip.Origin
 		want    bool
 	}{
 		"alone":                              {},
-		"beside this release":                {members: []gossip.Member{current}},
-		"beside a name without a heartbeat":  {members: []gossip.Member{{Name: "b"}}},
-		"beside release 0.13":                {members: []gossip.Member{current, {Origin: 2, Protocol: 9}}, want: true},
+		"beside another node":                {members: []gossip.Member{current}},
+		"after marks of a silent node":       {members: unheard, writers: []gossip.Origin{1}, want: true},
 		"after marks of a node that starts":  {members: []gossip.Member{current}, writers: []gossip.Origin{1}},
 		"after marks of a node that is gone": {members: []gossip.Member{current}, writers: []gossip.Origin{2}, want: true},
 	} {
 		creator := listCreator{stored: storedState{earlierWriters: c.writers}}
-		if got := creator.joinsOlderList(c.members); got != c.want {
+		if got := creator.hasServedBefore(c.members); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}

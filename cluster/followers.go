@@ -202,7 +202,6 @@ func (f *followerFeed) heartbeat() (report follow.Told) {
 		report.Lapsing = at
 	}
 	report.Members, report.Kind = f.backend.memberList()
-	report.Counters = true // Followers of release 0.13 keep counters only if they are told so.
 	report.LogoutsOnly = f.limits.LogoutsOnly
 	return report
 }

@@ -87,7 +87,7 @@ func testBackupCarriesTheStartTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		h.check(t, n)
-		// Readers of the feed and earlier releases need an ordinary revocation.
+		// Readers of the feed need an ordinary revocation.
 		wantVerdict(t, n, rescind.Token{Issuer: iss, ID: "older", IssuedAt: h.start - 1}, rescind.Revoked)
 		n.Close()
 	}

@@ -1,31 +1,10 @@
 package wire
 
-// A heartbeat announces its sender's features in the upper bits of the byte Heartbeat.Newest, which holds the sender's
-// newest protocol version. Every node sets ReadsLegacy, EnforcesSuspensions and ReadsCounters, because a member of
-// release 0.13 needs them. Without the second, that member refuses every suspension.
-const (
-	readsLegacyBit         = legacyBit
-	enforcesSuspensionsBit = 0x40
-	feedsOutdatedBit       = 0x20
-	readsCountersBit       = 0x10
-)
+// feedsOutdatedBit is Heartbeat.FeedsOutdated in the byte Heartbeat.Newest. Release 0.14 also sets the bits 0x80, 0x40
+// and 0x10, which no node reads. They stay in Newest, because a relayed heartbeat must still match its signature.
+const feedsOutdatedBit = 0x20
 
-// feature ties a field of a Heartbeat to its bit.
-type feature struct {
-	bit   byte
-	field *bool
-}
-
-func (b *Heartbeat) features() [4]feature {
-	return [...]feature{
-		{readsLegacyBit, &b.ReadsLegacy},
-		{enforcesSuspensionsBit, &b.EnforcesSuspensions},
-		{feedsOutdatedBit, &b.FeedsOutdated},
-		{readsCountersBit, &b.ReadsCounters},
-	}
-}
-
-// packFeatures returns b in its wire form. For a heartbeat, that is a copy whose feature fields are encoded as bits of
+// packFeatures returns b in its wire form. For a heartbeat, that is a copy whose FeedsOutdated is encoded as a bit of
 // Heartbeat.Newest, and whose list start time and notes are encoded as Answers.
 func packFeatures(b Body) Body {
 	beat, ok := b.(*Heartbeat)
@@ -33,10 +12,8 @@ func packFeatures(b Body) Body {
 		return b
 	}
 	packed := *beat
-	for _, f := range beat.features() {
-		if *f.field {
-			packed.Newest |= f.bit
-		}
+	if beat.FeedsOutdated {
+		packed.Newest |= feedsOutdatedBit
 	}
 	packed.packPace() // This note is first, so that a release that does not know it still finds the others.
 	packed.packTokens()
@@ -49,10 +26,8 @@ func packFeatures(b Body) Body {
 // unpackFeatures undoes packFeatures in place.
 func unpackFeatures(b Body) {
 	if beat, ok := b.(*Heartbeat); ok {
-		for _, f := range beat.features() {
-			*f.field = beat.Newest&f.bit != 0
-			beat.Newest &^= f.bit
-		}
+		beat.FeedsOutdated = beat.Newest&feedsOutdatedBit != 0
+		beat.Newest &^= feedsOutdatedBit
 		beat.unpackMemory()
 		beat.unpackStanding()
 		beat.unpackStore()

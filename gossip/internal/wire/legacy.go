@@ -13,8 +13,6 @@ import (
 // and become ready, but would still accept the tokens that those records revoke. The bit prevents this, because that
 // node sees an unknown version and rejects the message. Heartbeats keep showing the node that it lacks records, so it
 // never considers itself caught up.
-//
-// In Heartbeat.Newest, the same bit announces that the sender can read messages with legacy records.
 const legacyBit = 0x80
 
 // legacyFlag returns legacyBit if b carries a legacy record, and 0 otherwise.

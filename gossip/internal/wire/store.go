@@ -55,13 +55,9 @@ func (b *Heartbeat) HasUsedDisk() bool {
 }
 
 // SetKeepsCreation adds a note which says that the sender gives its list a creation record; see recordfmt.Creation. The
-// note stays in b.Answers.
+// note stays in b.Answers. Only release 0.14 reads it: beside a peer without it, that release gives a new list no start
+// time.
 func (b *Heartbeat) SetKeepsCreation() { b.addNote(noteCreation, 0, 1) }
-
-// KeepsCreation reports whether b has the note of SetKeepsCreation.
-func (b *Heartbeat) KeepsCreation() bool {
-	return slices.ContainsFunc(b.Answers, func(a Answer) bool { return a.Origin == 0 && a.Epoch == noteCreation })
-}
 
 // packPace adds the note in which a sender with storage announces Patient and Slowdown.
 func (b *Heartbeat) packPace() {

@@ -27,10 +27,9 @@
 // # The creation record
 //
 // Each list holds one record that says when it was created, and since when it knows every revocation; see [Creation].
-// It changes no format number. Releases up to 0.13 store and relay it like any other record, and never look it up.
+// It changes no format number, and the data of releases up to 0.13 lacks it.
 //
-// A list also holds one record for each time that its token lifetime has grown; see [Raise]. Releases up to 0.13 treat
-// those records in the same way.
+// A list also holds one record for each time that its token lifetime has grown; see [Raise].
 //
 // # Legacy records
 //

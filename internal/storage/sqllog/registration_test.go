@@ -1,8 +1,6 @@
 package sqllog
 
 import (
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 )
@@ -15,12 +13,6 @@ func TestARegistrationSaysWhetherItsReplicaHasATransport(t *testing.T) {
 			row := want.encode()
 			if got := decodeRegistration(row); got != want {
 				t.Errorf("%q decodes as %+v, want %+v", row, got, want)
-			}
-
-			// This is how release 0.13 reads the row.
-			address, text, _ := strings.Cut(string(row), "\x00")
-			if millis, _ := strconv.ParseInt(text, 10, 64); address != want.address || millis != lead.Milliseconds() {
-				t.Errorf("release 0.13 reads %q as the address %q and the lead %d", row, address, millis)
 			}
 		}
 	}
