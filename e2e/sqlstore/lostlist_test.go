@@ -2,8 +2,10 @@ package sqlstore
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
+	"rescind/cmd/node/internal/client"
 	"rescind/guard/sqlguard"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
@@ -33,7 +35,7 @@ func TestLostListRevivesNoLogout(t *testing.T) {
 		p := byDefault
 		a := p.start(t, d)
 		for _, lose := range []func(){
-			func() { admin(t, d, "TRUNCATE rescind_log") },
+			func() { admin(t, d, "TRUNCATE rescind_log; TRUNCATE rescind_settings") },
 			func() { admin(t, d, "DROP TABLE rescind_clusters, rescind_log, rescind_keys, rescind_settings") },
 			func() { p = p.with("RESCIND_CLUSTER_NAME=renamed") },
 		} {
@@ -88,5 +90,42 @@ func TestGapFailsTheStartUntilAllTokensHaveEnded(t *testing.T) {
 		a = byDefault.start(t, d)
 		a.wantRefused(t, ended, banned)
 		a.wantPassing(t, next)
+	})
+}
+
+func TestEmptiedLogFailsTheStartUntilAllTokensHaveEnded(t *testing.T) {
+	eachServer(t, func(t *testing.T, d *sqltest.Database) {
+		neighbour := byDefault.with("RESCIND_CLUSTER_NAME=neighbour")
+		o := operatorOf(d.URL())
+		a := byDefault.start(t, d)
+		for _, loss := range []string{
+			"TRUNCATE rescind_log",
+			"DROP TABLE rescind_log",
+			"DELETE FROM rescind_log WHERE cluster = 'rescind'",
+		} {
+			banned := tokenFor(t, "eve")
+			repeatUntilStored(t, a.Suspend, "eve")
+			a.Close()
+			admin(t, d, loss)
+
+			byDefault.fails(t, d, "all rows of this list were deleted from rescind_log", "rescind revoke --scope iss")
+			o.fails(t, "suspend bob", client.ExitRefused, "all rows of this list were deleted")
+			if rows := admin(t, d, "SELECT COUNT(*) FROM rescind_log"); rows != "0" {
+				t.Errorf("after %s, the refused programs leave %s rows", loss, rows)
+			}
+
+			if advice := o.succeeds(t, "revoke --scope iss").stderr.String(); !strings.Contains(advice, "suspensions") {
+				t.Errorf("the command does not mention the lost suspensions: %s", advice)
+			}
+			a = byDefault.start(t, d)
+			a.wantRefused(t, banned)
+			a.wantPassing(t, tokenFor(t, "ann"))
+		}
+
+		// Each list in the tables has its own rows and settings.
+		neighbour.start(t, d).Close()
+		admin(t, d, "DELETE FROM rescind_log WHERE cluster = 'neighbour'")
+		neighbour.with("RESCIND_STORE_EMPTY_UNTIL="+fixtures.EmptyUntilText()).fails(t, d, "all rows of this list")
+		byDefault.start(t, d)
 	})
 }

@@ -95,7 +95,7 @@ func TestReleasedTablesOpenWhole(t *testing.T) {
 // Without the log, only the claims know which tokens have been consumed.
 func TestReleasedClaimsAloneRefuseASecondUse(t *testing.T) {
 	eachReleasedDump(t, func(t *testing.T, r *releasedTables) {
-		admin(t, r.database, "DELETE FROM rescind_log")
+		admin(t, r.database, "DELETE FROM rescind_log; DROP TABLE IF EXISTS rescind_settings")
 		n := r.openWith(t, fixtures.EmptyUntil())
 		for i := range recorded.StrictUses {
 			if err := r.Consume(t, n, recorded.StrictID(i), rescind.Strict); !errors.Is(err, rescind.ErrConsumed) {

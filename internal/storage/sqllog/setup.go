@@ -23,4 +23,7 @@ type Setup struct {
 
 	// OnlyReads marks a visitor that will commit nothing. Its Load appends no hello, and so needs only the right to read.
 	OnlyReads bool
+
+	// EndsAllTokens marks a visitor that will end all tokens and call CloseGap. Only such a visitor loads an emptied log.
+	EndsAllTokens bool
 }

@@ -130,7 +130,12 @@ func (f databaseFlags) post(ctx context.Context, e Env, c change) (response, err
 	if err != nil {
 		return response{}, fmt.Errorf("encode the request: %w", err)
 	}
-	cfg := visit.Config{Issuer: c.issuer(), OnlyReads: c.path == visit.ExplainPath, Audit: slog.New(slog.DiscardHandler)}
+	cfg := visit.Config{
+		Issuer:        c.issuer(),
+		OnlyReads:     c.path == visit.ExplainPath,
+		EndsAllTokens: c.endsAllTokens(),
+		Audit:         slog.New(slog.DiscardHandler),
+	}
 	if f.Changed("reason") { // No replica logs this request, so the reason would be lost.
 		cfg.Audit = slog.New(slog.NewTextHandler(e.Stderr, nil))
 	}
@@ -155,7 +160,7 @@ func (f databaseFlags) post(ctx context.Context, e Env, c change) (response, err
 
 	var answer response
 	answer.status, answer.body, err = list.Post(ctx, c.path, bytes.NewReader(body))
-	if err == nil && answer.status == http.StatusCreated && c.endsAllTokens() {
+	if err == nil && answer.status == http.StatusCreated && cfg.EndsAllTokens {
 		err = closeGap(ctx, e, list)
 	}
 	if err != nil {
