@@ -8,6 +8,7 @@
 package main
 
 import (
+	"context"
 	"crypto/ed25519"
 	"crypto/tls"
 	"crypto/x509"
@@ -26,6 +27,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/guard/auto"
 	"rescind/guard/followguard"
+	derivation "rescind/internal/protocol/keys"
 	"rescind/internal/testing/proc"
 	"rescind/internal/testing/sqltest"
 )
@@ -79,7 +81,9 @@ func recordFeed(dir string) {
 		"RESCIND_CLUSTER_FOLLOW": listener.Addr().String(),
 		"RESCIND_FOLLOW_KEY":     recorded.FollowerKey,
 	})
-	follower := must(followguard.Open(ctx, cfg))
+	opening, cancel := context.WithTimeout(ctx, time.Minute) // A follower that loses the connection finds no second one.
+	defer cancel()
+	follower := must(followguard.Open(opening, cfg))
 	time.Sleep(3 * time.Second) // The parent's first reads for a new follower give no lease.
 	check(parent.Suspend(ctx, "banned later"))
 	time.Sleep(time.Second)
@@ -94,12 +98,14 @@ func environment(values map[string]string) func(string) string {
 }
 
 // listenAsParent returns a listener that followers take for a parent. A relay's key ends with the parents' seed.
+// The certificate also carries a check value of the digests' key.
 func listenAsParent(keys stream.Keys) net.Listener {
 	_, encoded, _ := strings.Cut(keys.RelayText(), ":")
 	decoded := must(base64.StdEncoding.DecodeString(encoded))
 	key := ed25519.NewKeyFromSeed(decoded[len(decoded)-ed25519.SeedSize:])
 
-	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
+	checkValue := derivation.Derive(keys.Digests[:], "feed certificate")
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), SubjectKeyId: checkValue[:8]}
 	certificate := must(x509.CreateCertificate(nil, template, template, key.Public(), key))
 	return must(tls.Listen("tcp", "127.0.0.1:0", &tls.Config{
 		MinVersion:   tls.VersionTLS13,

@@ -80,6 +80,7 @@ func main() {
 	slow.Wait()
 	memoryFiles(dir)
 	creationFiles(dir)
+	linkFiles(dir)
 	backup := recordMember("disk", filepath.Join(dir, "buckets"), cluster.Config{DataDir: filepath.Join(dir, "data")})
 	check(os.WriteFile(filepath.Join(dir, "backup"), backup, 0o600))
 	recordMember("shared-log", filepath.Join(dir, "shared-log"), cluster.Config{
@@ -137,8 +138,8 @@ func recordList(node *cluster.Node, store string) {
 	useGuard(node, store)
 }
 
-// openMember opens a member. Its name and key are those of the recording, unless cfg has others. A new list in a store
-// gets no start time, so that tests can tell it from one that an upgrade has replaced.
+// openMember opens a member. Its name, key and lifetime are those of the recording, unless cfg has others. A new list
+// in a store gets no start time, so that tests can tell it from one that an upgrade has replaced.
 func openMember(cfg cluster.Config) *cluster.Node {
 	if cfg.Memory == nil && cfg.EmptyUntil.IsZero() {
 		cfg.EmptyUntil = time.Now().Add(time.Hour)
@@ -149,7 +150,7 @@ func openMember(cfg cluster.Config) *cluster.Node {
 	}
 	cfg.Drivers = drivers.All
 	cfg.Logger = quiet
-	cfg.MaxLifetime = lifetime
+	cfg.MaxLifetime = cmp.Or(cfg.MaxLifetime, lifetime)
 	cfg.JoinTimeout = time.Second
 	return must(cluster.Open(ctx, cfg))
 }

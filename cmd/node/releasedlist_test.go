@@ -33,6 +33,12 @@ const releasedNames = "testdata/released/names.txt"
 const kindsOfNames = "command flag setting value key variable helm route parameter status header body json cluster " +
 	"member finding metric label series"
 
+// publicSources are the directories and files whose JSON members, variables and findings reach users.
+var publicSources = []string{
+	"cluster/status.go", "cmd/node", "internal/base/problem", "internal/logout/receipt.go", "internal/server",
+	"internal/wiring/config/print.go", "token/issuer/login.go",
+}
+
 // TestWriteReleasedList is the part of .ci/compat/lists that inspects a released commit.
 func TestWriteReleasedList(t *testing.T) {
 	if *releasedDir == "" {
@@ -50,7 +56,7 @@ func TestWriteReleasedList(t *testing.T) {
 	s.listCommands(nil, "")
 	s.listSettingValues()
 	s.listEntryKeys()
-	s.listDeclared("cmd/node", "internal/server")
+	s.listDeclared(publicSources...)
 
 	names := slices.Collect(maps.Keys(s.entries))
 	for kind := range strings.FieldsSeq(kindsOfNames) {
@@ -128,7 +134,7 @@ func (s *surface) listSettingValues() {
 			args = append(args, "--"+m[1], "?")
 		}
 	}
-	for _, m := range matches(`^ +(\S+) is "\?" .*: use ((?:[\w-]+, )*[\w-]+ or [\w-]+)$`, s.output(args...)) {
+	for _, m := range matches(`^ +(\S+) is "\?" .*: use ((?:[\w-]+(?:, | or ))*[\w-]+ or [\w-]+)$`, s.output(args...)) {
 		for _, value := range regexp.MustCompile(`, | or `).Split(m[2], -1) {
 			s.add("value", m[1], value)
 		}
@@ -175,13 +181,13 @@ func (s *surface) takesEntryKey(setting, key string) bool {
 	return matches(`no such field|use only the fields|entries have the fields`, s.checkEntry(setting, key)) == nil
 }
 
-// listDeclared lists everything that is compared by name. dirs are the directories whose Go source is searched.
-func (s *surface) listDeclared(dirs ...string) {
+// listDeclared lists everything that is compared by name. It searches the Go files at and below paths.
+func (s *surface) listDeclared(paths ...string) {
 	for _, m := range s.settings() {
 		s.add("setting", m[1], m[2], m[3])
 	}
-	for _, dir := range dirs {
-		s.listSource(dir)
+	for _, path := range paths {
+		s.listSource(path)
 	}
 	s.listRoutes()
 	s.listMetrics()
@@ -203,7 +209,7 @@ func (s *surface) listHelmValues(prefix string, values map[string]any) {
 
 // listSource lists what the OpenAPI document leaves out: the members of --json output, the routes of 'dev', the
 // environment variables of the client commands, and the names of findings.
-func (s *surface) listSource(dir string) {
+func (s *surface) listSource(top string) {
 	comment := regexp.MustCompile(`// .*`)
 	patterns := map[string]*regexp.Regexp{
 		"member":   regexp.MustCompile(`json:"(\w+)`),
@@ -213,7 +219,7 @@ func (s *surface) listSource(dir string) {
 			`"([a-z-]+)",\s+(?:Notice|Warning|Critical)|down\("([a-z-]+)"|` +
 				`"([a-z-]+)": \{\s+severity:`), // The last form is a row in the tables of package diagnosis.
 	}
-	err := filepath.WalkDir(filepath.Join(s.source, dir), func(path string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(filepath.Join(s.source, top), func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() && slices.Contains([]string{".git", ".ci", "bench", "examples", "testdata"}, d.Name()) {
 			return filepath.SkipDir
 		}

@@ -19,7 +19,7 @@ import (
 // of frames that the released parent has sent, which include those that grant a lease, and with no others.
 func TestReleasedFollowerIsServed(t *testing.T) {
 	recorded.Each(t, func(t *testing.T, r *recorded.Recording) {
-		if !r.HasFeed {
+		if !r.IsLast {
 			return
 		}
 		feed := r.Feed(t)
@@ -53,8 +53,8 @@ func TestReleasedFollowerIsServed(t *testing.T) {
 
 			switch frame := frame.(type) {
 			case *follow.Welcome:
-				if frame.Version != hello.Newest {
-					t.Errorf("the parent speaks version %d, want %d", frame.Version, hello.Newest)
+				if frame.Version != hello.Oldest {
+					t.Errorf("the parent speaks version %d, want %d", frame.Version, hello.Oldest)
 				}
 			case *follow.Mark:
 				if frame.Loaded {

@@ -222,21 +222,18 @@ func TestReleasedBackupOfMemory(t *testing.T) {
 	})
 }
 
-func TestReleasedStartTime(t *testing.T) {
+func TestReleasedStartTimeAndRaise(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
 		if !r.HasCreation {
 			return
 		}
-		var start time.Time
-		r.Decode(t, "creation/start.json", &start)
-		onDisk := cluster.Config{DataDir: r.Path("creation/data")}
-		for _, cfg := range []cluster.Config{onDisk, r.sharedLog("creation/shared-log")} {
+		for store, cfg := range map[string]cluster.Config{
+			"data":       {DataDir: r.Path("creation/data")},
+			"shared-log": r.sharedLog("creation/shared-log"),
+		} {
+			cfg.MaxLifetime = recorded.RaisedLifetime
 			for name, n := range r.withFollower(r.member(cfg)) {
-				older := n.Check(rescind.Token{IssuedAt: rescind.MillisOf(start) - 1})
-				newer := n.Check(rescind.Token{IssuedAt: rescind.MillisOf(r.At)})
-				if older != rescind.Predated || newer != rescind.Valid {
-					t.Errorf("%s: a token from before the list is %v, and a newer one is %v", name, older, newer)
-				}
+				r.WantHistory(t, name+" of "+store, n, store)
 			}
 		}
 	})

@@ -63,7 +63,7 @@ func isLaterProbe(frame follow.Frame) bool {
 
 func TestReleasedParentIsFollowed(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
-		if !r.HasFeed {
+		if !r.IsLast {
 			return
 		}
 		feed := r.Feed(t)

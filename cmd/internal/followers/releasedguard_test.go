@@ -63,14 +63,19 @@ func (r *recording) withCopyInBubble(member *cluster.Node, test func(*testing.T,
 	var backup bytes.Buffer
 	must(member.Backup(r.t.Context(), &backup))
 	r.InBubble(r.t, func(t *testing.T, _ *recorded.Recording) {
-		node := must(cluster.Open(t.Context(), cluster.Config{
-			Drivers: drivers.All,
-			Key:     recorded.Key, Memory: &cluster.Memory{EmptyUntil: time.Now().Add(time.Hour)}, Logger: quiet,
-		}))
-		t.Cleanup(func() { node.Close() })
-		must(node.Restore(t.Context(), &backup))
-		test(t, node)
+		test(t, restoreInMemory(t, backup.Bytes()))
 	})
+}
+
+// restoreInMemory returns a member in memory that holds the list of a backup.
+func restoreInMemory(t *testing.T, backup []byte) *cluster.Node {
+	node := must(cluster.Open(t.Context(), cluster.Config{
+		Drivers: drivers.All,
+		Key:     recorded.Key, Memory: &cluster.Memory{EmptyUntil: time.Now().Add(time.Hour)}, Logger: quiet,
+	}))
+	t.Cleanup(func() { node.Close() })
+	must(node.Restore(t.Context(), bytes.NewReader(backup)))
+	return node
 }
 
 func TestReleasedGuardRecords(t *testing.T) {

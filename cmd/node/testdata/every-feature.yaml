@@ -22,12 +22,11 @@ any:
   oauth.resource: https://api.example
   oauth.key-file: oauth.jwks
   memory.limit: 1GiB
-  checks.on-stale: reject
   checks.token-schemes: Bearer,Token
   checks.token-headers: X-Token
   checks.token-cookie: jwt
   checks.token-query: access_token
-  checks.trusted-origins: https://shop.example
+  checks.trusted-origins: https://shop.example,https://*.shop.example
   checks.certificate-header: Client-Cert
   shutdown.delay: 0s
   tracing.otlp-endpoint: http://127.0.0.1:4318
@@ -44,13 +43,11 @@ any:
   cluster.transport-keys-file: cluster.key
   tokens.issuers issuer: https://idp.example
   tokens.issuers hs256-secret-file: secret
-  tokens.issuers audience: api
   tokens.issuers logout-audience: web
   tokens.issuers events-audience: https://rescind.example
   tokens.issuers events-suspend: true
   tokens.issuers decryption-keys-file: decryption.jwks
   tokens.issuers status-lists: https://127.0.0.1:4318/lists/
-  tokens.issuers auth-time: true
   tokens.issuers allow-no-exp: true
   tokens.issuers allow-no-iss: true
   tokens.issuers issuer-aliases: https://old.example
@@ -69,13 +66,18 @@ member:
   one-time.on-double-use: end-session
   issuer.refresh-mode: strict
   issuer.single-session-mode: strict
+  store.empty-until: "2020-01-01T00:00:00Z"
+  tokens.issuers audience: api
+  tokens.issuers auth-time: true
 durable:
+  data.dir: rescind-data
   issuer.rotate-every: 720h
   follow.listen: 127.0.0.1:0
   events.receivers-file: receivers.yaml
   tokens.issuers publish-status: shop
 disk:
   cluster.bootstrap: true
+  checks.on-stale: reject
 named:
   cluster.members: one
 jetstream:
@@ -84,9 +86,10 @@ jetstream:
   store.dangerously-assume-sync: true
 memory:
   store.kind: memory
-  store.empty-until: "2020-01-01T00:00:00Z"
 sql:
   store.kind: sql
   store.url-file: database.url
 follower:
   cluster.follow: 127.0.0.1:7947
+  tokens.issuers allow-any-audience: true
+  tokens.issuers auth-time: false

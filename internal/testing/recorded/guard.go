@@ -10,7 +10,8 @@ import (
 	"rescind/token"
 )
 
-var secret = []byte("the secret of the recorded guard")
+// Secret signs the tokens of the recorded guards.
+var Secret = []byte("the secret of the recorded guard")
 
 // GuardTokens are the tokens on which a released guard has worked. .ci/recorder/guard.go describes them.
 type GuardTokens struct {
@@ -34,7 +35,7 @@ func (r *Recording) Verifier(t testing.TB, node token.Checker) *token.Verifier {
 	v, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 		Checker: node, MaxLifetime: Lifetime, Now: r.Now, Logger: quiet,
 		Issuers: []token.TrustedIssuer{{
-			Issuer: guard.DefaultIssuer, HS256Secret: secret, Algorithms: []string{"HS256"},
+			Issuer: guard.DefaultIssuer, HS256Secret: Secret, Algorithms: []string{"HS256"},
 			AllowNoIss: true, LenientClaims: true, RefreshLifetime: Lifetime,
 		}},
 	})
@@ -46,7 +47,7 @@ func (r *Recording) Verifier(t testing.TB, node token.Checker) *token.Verifier {
 // newGuard returns a guard with the recorded settings. It must run inside InBubble.
 func newGuard(t testing.TB, node guard.Node, retryUntilUsed bool) *guard.Guard {
 	g, err := guard.New(t.Context(), node, guard.Config{
-		Secret: secret, Lifetime: Lifetime, RetryUntilUsed: retryUntilUsed, Logger: quiet,
+		Secret: Secret, Lifetime: Lifetime, RetryUntilUsed: retryUntilUsed, Logger: quiet,
 		AllowMissing: []string{"sub", "sid"}, // This is the upgrade step for the recorded tokens.
 	})
 	check(t, err)

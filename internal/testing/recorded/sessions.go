@@ -98,7 +98,7 @@ func (s Session) mintNext(t testing.TB) string {
 	raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
 		"sub": "user of " + s.ID, "sid": s.ID, "jti": fmt.Sprint(s.ID, "/", now.Unix()), "token_type": "refresh",
 		"iat": now.Unix(), "exp": now.Add(Lifetime).Unix(),
-	}).SignedString(secret)
+	}).SignedString(Secret)
 	check(t, err)
 	return raw
 }
