@@ -38,26 +38,27 @@ func TestAnExcuseIsAPartOfTheBound(t *testing.T) {
 	}
 }
 
-// A follower of release 0.13 would close its connection at an Echo with that field.
-func TestOnlyAChildThatOffersItGetsAnExcuse(t *testing.T) {
+func TestAChildAsksForAnExcuseAndGetsIt(t *testing.T) {
 	c := NewChild(ChildConfig{Name: "c", Instance: 1})
 	c.Connected(at(0))
-	current := c.Ready().Send[0].(*Hello)
-	for hello, want := range map[*Hello]time.Duration{current: inRollCall.Excused, {Newest: Version, Oldest: Version}: 0} {
-		feed := NewFeed(FeedConfig{Set: filter.New(filter.Options{}), Tell: func() Told { return inRollCall }})
-		feed.Publish([]progress.Stream{{Origin: 1, At: progress.Position{Epoch: 1}, Based: true}}, true)
-		p := NewParent(feed)
-		answerTo(t, p, hello)
-		var echo *Echo
-		for _, f := range answerTo(t, p, &Probe{N: 1}) {
-			if e, isEcho := f.(*Echo); isEcho {
-				echo = e
-			}
+	hello := c.Ready().Send[0].(*Hello)
+	if hello.Newest != 10 {
+		t.Errorf("the child offers version %d, and a parent of release 0.14 needs 10", hello.Newest)
+	}
+
+	feed := NewFeed(FeedConfig{Set: filter.New(filter.Options{}), Tell: func() Told { return inRollCall }})
+	feed.Publish([]progress.Stream{{Origin: 1, At: progress.Position{Epoch: 1}, Based: true}}, true)
+	p := NewParent(feed)
+	defer p.Close()
+	answerTo(t, p, hello)
+	var echo *Echo
+	for _, f := range answerTo(t, p, &Probe{N: 1}) {
+		if e, isEcho := f.(*Echo); isEcho {
+			echo = e
 		}
-		if echo == nil || echo.Excused != want {
-			t.Errorf("a child of version %d gets %+v, want %v excused", hello.Newest, echo, want)
-		}
-		p.Close()
+	}
+	if echo == nil || echo.Excused != inRollCall.Excused {
+		t.Errorf("the child gets %+v, want %v excused", echo, inRollCall.Excused)
 	}
 }
 

@@ -127,7 +127,7 @@ func (s *storeMembership) describe(b *Heartbeat) {
 	s.dynamicMembership.describe(b)
 	start := s.start()
 	b.JoinsMemory, b.TookOver = true, start != 0
-	// Replicas of earlier releases ignore the cold start, so this node withholds a start time that is too early.
+	// A replica may not reach the missed holder, so this node withholds a start time that is too early.
 	if now := s.core.tickedAt; s.isSynced() && s.missedHolder(now) == nil {
 		b.ListStart = max(start, Always)
 		b.SetColdStart(s.coldStart(now))

@@ -18,7 +18,6 @@ func TestMissingClaimsUnderEachKindOfParent(t *testing.T) {
 		"a guard":                 {parent: guard(all...), want: all},
 		"a guard that allows iat": {parent: guard("sub", "sid"), want: []string{"sub", "sid"}},
 		"a guard that allows all": {parent: guard()},
-		"a guard of 0.13":         {parent: `{"access_lifetime_ns":3600000000000,"refresh_lifetime_ns":3600000000000}`},
 		"a server":                {parent: Texts(issuer{Issuer: "app"})["app"], want: all},
 	} {
 		own := issuer{Issuer: "app", RefuseMissing: all}
