@@ -90,8 +90,6 @@ func (c *cell) brokenPromise(s setUp) string {
 	switch {
 	case s.hasOneConfig() && c.mark() != string(works):
 		return "programs that share one Config never fail or warn"
-	case c.isOfLastRelease:
-		return ""
 	case c.outcome == staysBanned && (isByAPI || c.by.column == c.banner.column):
 		return "the API, and whoever has made a ban, can lift or shorten all of its copies"
 	case isFalse && !c.by.isMethod && !c.reply.isAboutNames():

@@ -30,9 +30,8 @@ type cell struct {
 	action action // In the cell that is only a ban, this is ban, and by is the banner.
 	user   string
 
-	reply           reply // This is the answer to the action.
-	isOfLastRelease bool  // A program of the last release has given that answer.
-	outcome         outcome
+	reply   reply // This is the answer to the action.
+	outcome outcome
 }
 
 func (c *cell) changesBan() bool { return c.action == lift || c.action == shorten }
@@ -132,7 +131,6 @@ func (s *site) banUser(c *cell) {
 }
 
 func (s *site) act(c *cell, e entrance, a action) {
-	c.isOfLastRelease = e.isOld()
 	if c.reply = s.do(e, a, c.user); !c.reply.isSuccess {
 		c.outcome = fails
 	}

@@ -41,8 +41,7 @@ type entrance struct {
 	isSeparate    bool // Its caller means the users of the separate application.
 	isMethod      bool // It is a guard's method, which can only ban and lift, and has no receipt for a warning.
 
-	isOld func() bool
-	try   func(action, string) reply
+	try func(action, string) reply
 }
 
 // reply is the answer of an entrance.
@@ -117,7 +116,7 @@ func methodsOf(p func() *program, label, column string) entrance {
 		route := map[action]string{ban: "POST /ban/", lift: "POST /reinstate/"}[a]
 		return replyOf(send(p().routes, route+user, "", ""))
 	}
-	return entrance{label: label, column: column, isMethod: true, isOld: func() bool { return p().isOld }, try: try}
+	return entrance{label: label, column: column, isMethod: true, try: try}
 }
 
 // requestFor returns the request of the admin API for an action.
@@ -140,7 +139,7 @@ func (s *site) adminOf(p func() *program, label, column string) entrance {
 		path, body := s.requestFor(a, user)
 		return replyOf(send(p().admin, "POST "+path, adminToken, body))
 	}
-	return entrance{label: label, column: column, isOld: func() bool { return p().isOld }, try: try}
+	return entrance{label: label, column: column, try: try}
 }
 
 // commandWith returns the commands with --database, and with --iss unless iss is empty.
@@ -164,7 +163,7 @@ func (s *site) commandWith(iss, column string) entrance {
 		return r
 	}
 	label := strings.Join(append([]string{"command"}, flags...), " ")
-	return entrance{label: label, column: column, isOld: func() bool { return s.hasOldCommands }, try: try}
+	return entrance{label: label, column: column, try: try}
 }
 
 // visit runs a command from the point where it has read its flags and connected. New connections for thousands of

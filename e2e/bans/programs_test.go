@@ -39,7 +39,6 @@ var quiet = slog.New(slog.DiscardHandler)
 type program struct {
 	routes http.Handler // These are the routes of e2e/services/program. A server has only /v1/check.
 	admin  http.Handler
-	isOld  bool
 	stop   func()
 }
 
@@ -215,9 +214,7 @@ func (s *site) launchService(own settings, isOld bool, args, env []string) *prog
 	cmd := exec.Command(path, append(args, "-addr", addr, "-lifetime", "1h")...)
 	cmd.Env = append(env, "SECRET="+own.secret, "ISSUER="+own.name, "ALIAS="+own.alias)
 
-	p := s.run(cmd, addr)
-	p.isOld = isOld
-	return p
+	return s.run(cmd, addr)
 }
 
 // serve starts rescind serve as the API.

@@ -16,14 +16,13 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-var previousAPI = flag.String("rollouts.previous", "",
-	"the test binary of cmd/internal/integration in release 0.6, which is that release's site.API")
+var previousAPI = flag.String("rollouts.previous", "", "the program of site.API, as the last release builds it")
 
 // upgrade describes the new replicas of one rollout.
 type upgrade struct {
 	hasGossip bool          // Both releases gossip if they can. They have no seeds.
 	isLight   bool          // The new replicas use sqlguard.
-	clockLead time.Duration // The previous release cannot dial a replica whose registration states a lead.
+	clockLead time.Duration // The new replicas' registrations state this lead.
 	isFounder bool          // A new replica creates the tables.
 }
 
@@ -68,10 +67,10 @@ func (f *mixedFleet) rollOutAndBack() {
 	current := f.startCurrent()
 	f.wantBothWays(old, current)
 	if rows, err := f.Database.Admin("SELECT count(*) FROM rescind_settings"); f.clockLead == 0 && rows != "1" {
-		f.T.Errorf("the new table has %s rows: %v", rows, err)
+		f.T.Errorf("the table of settings has %s rows: %v", rows, err)
 	}
 
-	late := f.startPrevious() // This replica finds the new tables, and the new replica's registration.
+	late := f.startPrevious() // This replica finds the new replica's registration.
 	f.wantBothWays(late, current)
 	f.stop(old)
 	f.stop(late)

@@ -1,6 +1,6 @@
 // Package api is the contract between the system tests and their instrumented API, the program in ./program.
 //
-// The tests also run that program as release 0.6 built it, so the variable and the JSON names must stay.
+// The tests also run that program as the last release builds it, so the variable and the JSON names must stay.
 package api
 
 import "time"
