@@ -19,7 +19,6 @@ type fleetReplica struct {
 	*sqllog.Log
 	network *network
 	acks    *ackTracker
-	senders recentSenders
 
 	mu sync.Mutex // mu guards left.
 

@@ -29,10 +29,6 @@ const (
 // joinRegistered joins the registered replicas that gossip does not reach, until ctx ends. It slows down while that
 // fails, and logs the failure once. It dials no registration that may have come with a copy of the database.
 func (f *fleetReplica) joinRegistered(ctx context.Context) {
-	var senders sync.WaitGroup
-	defer senders.Wait()
-	senders.Go(func() { f.joinUnknownSenders(ctx) }) // The pauses below must not delay that.
-
 	planner := joinPlanner{unreached: f.unreachedReplicas, lastWithoutBurst: steady()}
 	pauses, failures := retry.Backoff(gossip.HeartbeatEvery, sqllog.RegistrationTTL), 0
 	for pause := time.Duration(0); retry.PauseUnless(ctx, pause, f.PeerRenewed()); {

@@ -23,7 +23,6 @@ func (d *databaseBackend) admission() admitFunc {
 		m, isRead := d.network.decode(p)
 		if isRead {
 			d.fleet.observe(m)
-			d.fleet.noteSender(p.path, m.From)
 		}
 		return m, isRead && (admitsAll || only.admits(m))
 	}

@@ -87,6 +87,9 @@ type virtualPort struct {
 	status  delivery.Status // Only the counters are kept here.
 	isCut   bool            // Every message to or from the port is lost; see cutOff.
 	isDeaf  bool            // Every message to the port is lost.
+	isMute  bool            // Every message from the port is lost.
+	zone    int             // Messages between different zones are lost.
+	rejects bool            // A connection that a fault of this port prevents is refused, as by some firewalls.
 	latency time.Duration   // A message to the port takes this long.
 	loses   func() bool     // This function decides whether a message to the port is lost, unless it is nil.
 }
@@ -117,11 +120,15 @@ func (p *virtualPort) deliver() {
 	}
 }
 
+func (p *virtualPort) reaches(to *virtualPort) bool {
+	return !p.isCut && !p.isMute && !to.isCut && !to.isDeaf && p.zone == to.zone
+}
+
 // sendTo loses the message if a port has a fault, or the receiver's queue is full. The caller holds the mutex.
 func (p *virtualPort) sendTo(to *virtualPort, via string, msg []byte) {
 	p.status.Sent++
 	p.status.SentBytes += uint64(len(msg))
-	if p.isCut || to.isCut || to.isDeaf {
+	if !p.reaches(to) {
 		return
 	}
 	if to.loses != nil && to.loses() {
@@ -163,7 +170,6 @@ type virtualGossip struct {
 	otherKeyAt    time.Time
 
 	missesNews bool // The member learns of another one only if one of the two contacts the other.
-	contacts   int  // This many contacts of this member have succeeded.
 }
 
 func virtualGossipOf(n *Node) *virtualGossip { return n.network.memberlist.(*virtualGossip) }
@@ -219,12 +225,13 @@ func (g *virtualGossip) Contact(ctx context.Context, address string) error {
 	virtualNet.Lock()
 	defer virtualNet.Unlock()
 	other := virtualNet.gossip[address]
+	isOpen := other != nil && g.reaches(&other.virtualPort) && other.reaches(&g.virtualPort)
 	switch {
 	case other == g || g.ctx.Err() != nil:
 		return nil
-	case other == nil:
+	case other == nil, !isOpen && (g.rejects || other.rejects):
 		return errRefused
-	case g.isCut || other.isCut:
+	case !isOpen:
 		return context.DeadlineExceeded
 	case !g.sharesKeyWith(other):
 		g.otherKeyAt, g.status.ForeignAt, other.status.ForeignAt = time.Now(), time.Now(), time.Now()
@@ -233,7 +240,6 @@ func (g *virtualGossip) Contact(ctx context.Context, address string) error {
 		return errors.New("the seed has another key")
 	}
 
-	g.contacts++
 	introduce := func(to, member *virtualGossip) {
 		if !to.missesNews || to == g || to == other {
 			to.note(member, delivery.PeerAlive)
@@ -443,145 +449,6 @@ func (g *virtualGossip) Close(ctx context.Context) error {
 	if hasPeers {
 		retry.Pause(ctx, epidemicDelay)
 	}
-	return nil
-}
-
-// virtualNATSServer passes messages between its clients. It has no JetStream.
-type virtualNATSServer struct {
-	url     string
-	id      uint32
-	clients map[*virtualNATS]bool
-}
-
-func startVirtualNATS(address string) *virtualNATSServer {
-	virtualNet.Lock()
-	defer virtualNet.Unlock()
-	virtualNet.addresses++
-	s := &virtualNATSServer{
-		url: "nats://" + virtualAddr(address), id: uint32(virtualNet.addresses), clients: map[*virtualNATS]bool{},
-	}
-	virtualNet.servers[s.url] = s
-	return s
-}
-
-func (s *virtualNATSServer) ClientURL() string { return s.url }
-
-func (s *virtualNATSServer) Shutdown() {
-	virtualNet.Lock()
-	defer virtualNet.Unlock()
-	if virtualNet.servers[s.url] == s {
-		delete(virtualNet.servers, s.url)
-	}
-	for c := range s.clients {
-		c.server = nil
-		c.OnChange()
-	}
-	clear(s.clients)
-}
-
-// virtualNATS is a NATSClient.
-type virtualNATS struct {
-	virtualPort
-	url string
-
-	server      *virtualNATSServer // The pointer is nil while the client is disconnected.
-	serverID    uint32
-	connectedAt time.Time
-	unicasts    int // This many messages were addressed to this client alone.
-}
-
-func openVirtualNATS(e delivery.Endpoint, url string, _ *NATS) (delivery.NATSClient, error) {
-	c := &virtualNATS{url: url}
-	c.open(e)
-	c.connect()
-	c.running.Go(func() {
-		for retry.Pause(c.ctx, virtualRetry) {
-			c.connect()
-		}
-	})
-	return c, nil
-}
-
-func (c *virtualNATS) connect() {
-	virtualNet.Lock()
-	defer virtualNet.Unlock()
-	server := virtualNet.servers[c.url]
-	if c.server != nil || server == nil || c.ctx.Err() != nil {
-		return
-	}
-	c.server, c.serverID, c.connectedAt = server, server.id, time.Now()
-	server.clients[c] = true
-	c.OnChange()
-}
-
-func (*virtualNATS) Name() string           { return "nats" }
-func (c *virtualNATS) Broadcast(msg []byte) { c.Send(0, msg) }
-
-func (c *virtualNATS) Send(to delivery.Node, msg []byte) bool {
-	virtualNet.Lock()
-	defer virtualNet.Unlock()
-	if c.server == nil {
-		return false
-	}
-	for other := range c.server.clients {
-		isAddressed := to == 0 || other.Node == to
-		if other != c && other.Cluster == c.Cluster && isAddressed {
-			c.sendTo(&other.virtualPort, c.Name(), msg)
-			if to != 0 {
-				other.unicasts++
-			}
-		}
-	}
-	return true
-}
-
-func (c *virtualNATS) Limit(delivery.Node) int { return c.Status().Largest }
-
-func (c *virtualNATS) Status() delivery.Status {
-	virtualNet.Lock()
-	defer virtualNet.Unlock()
-	s := c.status
-	s.Name, s.Address = c.Name(), c.url
-	if c.server == nil {
-		s.LastError = errRefused.Error()
-		return s
-	}
-	s.Connected, s.Largest = true, delivery.MaxMessage
-	s.Alone = s.Received == 0 && time.Since(c.connectedAt) >= 2*time.Second
-	return s
-}
-
-func (c *virtualNATS) Server() uint32 {
-	virtualNet.Lock()
-	defer virtualNet.Unlock()
-	return c.serverID
-}
-
-// Survey succeeds once the connection has been up for three seconds.
-func (c *virtualNATS) Survey(ctx context.Context) (err error) {
-	var since time.Time
-	withVirtualNet(func() { since = c.connectedAt })
-	if !retry.Pause(ctx, time.Until(since.Add(3*time.Second))) {
-		return ctx.Err()
-	}
-
-	virtualNet.Lock()
-	defer virtualNet.Unlock()
-	if c.server == nil || c.isCut || c.connectedAt != since {
-		return errors.New("there is no working connection to a NATS server")
-	}
-	return nil
-}
-
-func (c *virtualNATS) Close(context.Context) error {
-	withVirtualNet(func() {
-		c.stop()
-		if c.server != nil {
-			delete(c.server.clients, c)
-			c.server = nil
-		}
-	})
-	c.running.Wait()
 	return nil
 }
 

@@ -283,15 +283,13 @@ func (r *run) crashDatabase() {
 
 func (r *run) lock() { r.outageOfAll(r.lockLog()) }
 
+// exhaustPool leaves a replica only the connection that it keeps.
 func (r *run) exhaustPool() {
-	starved := r.replicas[r.random.IntN(fleetSize)]
-	r.eventually("the pool is exhausted", func() bool {
-		return starved.Send("POST /exhaust-pool", "").Status == http.StatusOK
-	})
-	unstored := r.duringOutage(starved)
-	r.logOutSome()
-	releaseConnections([]*site.Node{starved})
-	r.awaitStored(unstored)
+	busy := r.replicas[r.random.IntN(fleetSize)]
+	r.holdConnections([]*site.Node{busy}, 0)
+	r.eventually("a replica with a full pool confirms a logout", func() bool { return r.confirmsLogout(busy) })
+	r.prolong(func() { r.logOutSome() })
+	releaseConnections([]*site.Node{busy})
 }
 
 // outageOfAll replaces a replica while no replica can use the database, and then calls end. In half of the cases, all

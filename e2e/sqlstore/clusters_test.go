@@ -132,7 +132,7 @@ func (g galera) testQuorum(t *testing.T) {
 	must(g, g.balancer.SendTo(g.second, g.first))(t)
 	db := sized(t, poolOf(t, through(g.balancer.Addr, d, d.URL())), 6)
 	running := must(strict.tryStart(t, db))(t)
-	fillPool(t, db, 6, "SELECT 1")
+	fillPool(t, db, 5, "SELECT 1") // The replica keeps the sixth.
 
 	must(g, g.second.Isolate())(t)
 	must(g, g.balancer.SendTo(g.first, g.second))(t)

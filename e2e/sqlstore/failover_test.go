@@ -101,12 +101,27 @@ func TestReadOnlyConnectionsAreReplaced(t *testing.T) {
 	eachDriver(t, func(t *testing.T, d *sqltest.Database, driver driverCase) {
 		const size = 6
 		db := driver.open(t, d.DSN(), size)
-		r := must(tryOpen(t, db))(t)
 		readOnly := "SET default_transaction_read_only = on"
 		if d.Server.Kind == sqltest.MariaDB {
 			readOnly = "SET SESSION TRANSACTION READ ONLY"
 		}
-		fillPool(t, db, size, readOnly)
+		r := must(tryOpen(t, db))(t)
+		var spoiled []*sql.Conn
+		for range size - 1 {
+			conn := must(db.Conn(t.Context()))(t)
+			must(conn.ExecContext(t.Context(), readOnly))(t)
+			spoiled = append(spoiled, conn)
+		}
+
+		db.SetMaxOpenConns(1) // A replica keeps no connection of such a pool.
+		fixtures.Eventually(t, "the replica has no connection", func() bool { return db.Stats().InUse == len(spoiled) })
+		db.SetMaxOpenConns(len(spoiled))
+		if driver.name != "pgxpool" {
+			db.SetMaxIdleConns(len(spoiled))
+		}
+		for _, conn := range spoiled {
+			conn.Close()
+		}
 		r.revoke(t, "token")
 	})
 }
@@ -165,7 +180,7 @@ func TestSilentConnectionsAreReplaced(t *testing.T) {
 		front := linkTo(t, former.Addr())
 		db := driver.open(t, strings.Replace(d.DSN(), d.Server.Addr, front.Addr(), 1), size)
 		r := must(tryOpen(t, db))(t)
-		fillPool(t, db, idle, "SELECT 1")
+		fillPool(t, db, idle-1, "SELECT 1") // The replica keeps another one.
 
 		former.Silence()
 		front.Lead(d.Server.Addr)
@@ -227,7 +242,7 @@ func TestEndedConnectionsFailNoStatement(t *testing.T) {
 		link := linkTo(t, d.Server.Addr)
 		db := driver.open(t, strings.Replace(d.DSN(), d.Server.Addr, link.Addr(), 1), 8)
 		r := must(tryOpen(t, db))(t)
-		fillPool(t, db, 8, "SELECT 1")
+		fillPool(t, db, 7, "SELECT 1") // The replica keeps the eighth.
 		link.Break()
 		link.Restore()
 		r.revoke(t, "token")

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/cmd/node/internal/database"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
@@ -115,15 +116,46 @@ func TestUseThatGaveUpCanBeRepeated(t *testing.T) {
 
 func TestLogNamesASaturatedPool(t *testing.T) {
 	eachDriver(t, func(t *testing.T, d *sqltest.Database, driver driverCase) {
-		db := driver.open(t, d.DSN(), 2)
+		db := driver.open(t, d.DSN(), 1)
 		r := must(tryOpen(t, db))(t)
-		for range 2 {
-			defer must(db.Conn(t.Context()))(t).Close()
-		}
+		defer must(db.Conn(t.Context()))(t).Close()
 		fixtures.Eventually(t, "a warning about checks that names the pool", func() bool {
 			r.Check(tokenOf("any"))
 			return regexp.MustCompile(`checks do not wait.*small pool of its own`).MatchString(r.log.String())
 		})
+	})
+}
+
+func TestReplicaKeepsOneConnectionOfAFullPool(t *testing.T) {
+	eachDriver(t, func(t *testing.T, d *sqltest.Database, driver driverCase) {
+		db := driver.open(t, d.DSN(), 2)
+		r := must(tryOpen(t, db))(t)
+		r.revoke(t, "first")
+		defer must(db.Conn(t.Context()))(t).Close()
+		second := make(chan error, 1)
+		go func() {
+			conn, err := db.Conn(t.Context())
+			if err == nil {
+				err = conn.Close()
+			}
+			second <- err
+		}()
+
+		author := open(t, d)
+		for _, id := range []string{"a", "b", "c", "d", "e", "f"} { // Each takes 400 ms, so they outlast an exchange.
+			author.revoke(t, id)
+			r.eventuallyFinds(t, id, rescind.Revoked)
+		}
+		r.revoke(t, "own")
+		if len(second) > 0 {
+			t.Error("the application has got the replica's connection")
+		}
+
+		r.Close()
+		fixtures.Eventually(t, "the application gets that connection", func() bool { return len(second) > 0 })
+		if err := <-second; err != nil {
+			t.Error(err)
+		}
 	})
 }
 
@@ -137,6 +169,7 @@ func TestLogSaysThatThePoolWasClosedFirst(t *testing.T) {
 	db.Close()
 	native.Close()
 	for _, r := range replicas {
+		fixtures.Eventually(t, "the replica gives up its connection", r.has(cluster.ReasonStoreUnfit))
 		r.Close()
 		if !regexp.MustCompile(`take 400 ms.*close the guard or the node first`).MatchString(r.log.String()) {
 			t.Errorf("the log is:\n%s", r.log)

@@ -1,5 +1,5 @@
 // Package sqldb runs statements in an application's PostgreSQL, MySQL or MariaDB database, as a guest. It imports no
-// driver, keeps no idle connection, changes no session state, and never closes or reconfigures the pool.
+// driver, keeps at most one idle connection, changes no session state, and never closes or reconfigures the pool.
 //
 // # Guarantees
 //
@@ -36,7 +36,7 @@
 //	mark.go         asks proxies for the primary, and Galera for current data
 //	topology.go     finds out whether the database is a cluster, and whether reads and writes meet one server
 //	shared.go       what all users of one *sql.DB share
-//	size.go         finds the size of a pgxpool
+//	pgxpool.go      finds the size of a pgxpool, and whether it is full
 //	dialect.go      finds out what the server is, and adapts a statement to it
 //	arguments.go    passes the arguments of a statement
 //	connections.go  borrows connections, and replaces those that a failover has spoiled
@@ -44,6 +44,7 @@
 //	label.go        labels statements, and finds them at the server
 //	binlog.go       keeps values out of MySQL's error log, and lets a standby replay a write
 //	handover.go     passes connections on during a burst
+//	kept.go         keeps one connection for the replicas, in case the application fills the pool
 //	call.go         one use of one connection
 //	drivers.go      makes up for what drivers do with a cancelled context and a bad connection
 //	errors.go       classifies the drivers' errors

@@ -40,6 +40,12 @@ func (s *recentStarts) add(start moment) {
 	}
 }
 
+func (s *recentStarts) hasOneAfter(t time.Duration) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.latest.isAfter(t)
+}
+
 // HasBurstOfStarts reports whether a burst is under way, and includes at least half of the registered replicas.
 func (r *Registry) HasBurstOfStarts() bool {
 	s := &r.starts

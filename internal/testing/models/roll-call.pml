@@ -2,7 +2,9 @@
  * roll call succeeds. Change the model before you change the rule. ".ci/step spin_models" checks it.
  *
  * The model has three replicas, a script and one logout. In each tick, any replica may lose or regain the database,
- * change sides of a partition, start, stop or be killed. L ticks stand for the 10 s.
+ * change sides of a partition, start, stop or be killed. L ticks stand for the 10 s. A replica that still
+ * loads the list has not started. A read shows which replicas have been killed, as it does if each has a successor at
+ * its address. Without one, the real roll call also waits for the killed replica, and so only refuses more.
  *
  * The property is that no replica accepts the token more than L ticks after the logout, apart from the exception in
  * docs/library/guarantees.md: the replica does not know the author, and no replica that it knows has kept reading.
@@ -16,9 +18,10 @@
 #define SERVE           1 /* A replica always answers. */
 #define MAJORITY        2 /* The answers of a majority suffice. */
 #define FORGETS_SILENT  3 /* Silent replicas are ignored. */
-#define EXCUSES_ANY     4 /* A clean stop is excused even if the asker is already stale. */
+#define EXCUSES_ANY     4 /* A clean stop is excused however old the last answer is. */
 #define IGNORES_READING 5 /* An answer counts however long the peer went on reading. */
 #define REJECT          6 /* There is no roll call. */
+#define TRUSTS_ADDRESS  7 /* Replica 0 takes replica 1 for its predecessor, although that one runs. */
 #ifndef RULE
 #define RULE AUTO
 #endif
@@ -67,7 +70,7 @@ inline chooseFaults() {
 /* resetPeers makes replica i forget all answers. It then knows the running replicas, if it runs itself. */
 inline resetPeers() {
   each(j) {
-    knows[P(i, j)] = i != j && is[i] == UP && is[j] == UP;
+    knows[P(i, j)] = i != j && is[i] == UP && is[j] == UP && !(RULE == TRUSTS_ADDRESS && i == 0 && j == 1);
     heard[P(i, j)] = 0; later[P(i, j)] = false; excused[P(i, j)] = false
   }
 }
@@ -81,7 +84,7 @@ inline ask() {
   if
   :: side[i] == side[j] && is[j] == UP && !db[j] && (!later[P(i, j)] || RULE == IGNORES_READING) ->
      heard[P(i, j)] = 0; has[i] = has[i] || confirmed && author == j
-  :: side[i] == side[j] && is[j] == LEFT && (read[i] <= L || roll[i] <= L || RULE == EXCUSES_ANY) ->
+  :: side[i] == side[j] && is[j] == LEFT && (heard[P(i, j)] <= L || RULE == EXCUSES_ANY) ->
      excused[P(i, j)] = true; has[i] = has[i] || confirmed && author == j
   :: else
   fi;

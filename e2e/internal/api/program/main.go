@@ -223,13 +223,19 @@ func (a *application) checkEach(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(statuses)
 }
 
-// exhaustPool holds the pool's connections, except for as many as the parameter "spare" says.
+// exhaustPool holds the pool's connections, except for as many as the parameter "spare" says. It waits a second
+// for the last connection, which a replica may keep for itself.
 func (a *application) exhaustPool(w http.ResponseWriter, r *http.Request) {
 	spare, _ := strconv.Atoi(r.FormValue("spare")) // Without the parameter, no connection is spared.
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.held) < a.poolSize-spare {
-		conn, err := a.db.Conn(context.Background())
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		conn, err := a.db.Conn(ctx)
+		cancel()
+		if isLast := len(a.held) == a.poolSize-1; isLast && errors.Is(err, context.DeadlineExceeded) {
+			return
+		}
 		if err != nil {
 			http.Error(w, fmt.Sprint("take a connection: ", err), http.StatusInternalServerError)
 			return

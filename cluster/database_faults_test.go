@@ -1,0 +1,205 @@
+package cluster
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/internal/testing/sqlmodel"
+)
+
+// These tests play single faults in a databaseWorld, whose oracle judges every answer.
+
+// inEachOutage runs the test for each way in which a database fails, in a world with count replicas.
+func inEachOutage(t *testing.T, name string, count int, test func(*databaseWorld, sqlmodel.Faults)) {
+	faults := map[string]sqlmodel.Faults{"down": databaseDown, "silent": databaseSilent, "read-only": databaseReadOnly}
+	for how, fault := range faults {
+		runInVirtualTime(t, fmt.Sprint(name, ", ", how, " under ", count), func(t *testing.T) {
+			test(newDatabaseWorld(t, count), fault)
+		})
+	}
+}
+
+// wantService lets an outage outlast the registrations, and fails the test if a good request has ever been refused.
+func (w *databaseWorld) wantService(outage sqlmodel.Faults) {
+	w.t.Helper()
+	w.setOutage(outage)
+	w.pass(registeredTo + repairedWithin)
+	if seen := w.oracle.oracleTally; seen.refused > 0 || seen.owedInOutage == 0 {
+		w.failf("the oracle has seen %+v, want service throughout", seen)
+	}
+}
+
+// wantRefusal fails the test unless the replica refuses checks after the limit.
+func (w *databaseWorld) wantRefusal(r *worldReplica) {
+	w.t.Helper()
+	w.pass(pastTheLimit + repairedWithin)
+	wantRefusing(w.t, r.node, "has not confirmed the outage")
+}
+
+func TestAReplicaWithASuccessorIsNotCalled(t *testing.T) {
+	t.Parallel()
+	for _, count := range []int{1, 3} {
+		for _, after := range []time.Duration{0, 5 * time.Second} {
+			inEachOutage(t, fmt.Sprint("after ", after), count, func(w *databaseWorld, outage sqlmodel.Faults) {
+				for range 2 {
+					crashed := w.running()[count-1]
+					w.kill(crashed)
+					w.awaitReady(w.start(crashed.address))
+				}
+				w.pass(after)
+				w.wantService(outage)
+			})
+		}
+	}
+}
+
+func TestANewReplicaTellsASuccessorFromItsPredecessor(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		w := newDatabaseWorld(t, 1)
+		w.kill(w.replicas[0])
+		w.awaitReady(w.start(w.replicas[0].address))
+		w.awaitReady(w.start(""))
+		w.wantService(databaseDown)
+	})
+}
+
+func TestAKilledReplicaIsCalledUntilItsRegistrationExpires(t *testing.T) {
+	t.Parallel()
+	runInVirtualTime(t, "before", func(t *testing.T) {
+		w := newDatabaseWorld(t, 2)
+		w.kill(w.replicas[1])
+		w.awaitReady(w.start(""))
+		w.setOutage(databaseDown)
+		w.wantRefusal(w.replicas[0])
+	})
+	runInVirtualTime(t, "after, while it is still a member", func(t *testing.T) {
+		w := newDatabaseWorld(t, 2)
+		w.kill(w.replicas[1])
+		w.database.Change(func(tables *sqlmodel.Tables) {
+			node := int64(w.replicas[1].node.backend.Identity().Origin)
+			row := tables.Peers[node]
+			row.Expires = time.Now().Add(registeredTo * 2 / 3).Unix() // The replica was about to renew its row.
+			tables.Peers[node] = row
+		})
+		w.pass(registeredTo*2/3 + listedWithin + time.Second)
+		w.setOutage(databaseDown)
+		wantThroughout(t, 2*pastTheLimit, rescind.Valid, w.replicas[0].node)
+	})
+}
+
+// Containers on the default bridges of two hosts have the same address, and do not reach each other.
+func TestAReplicaThatRunsAtTheSameAddressIsCalled(t *testing.T) {
+	t.Parallel()
+	for victim := range 2 {
+		runInVirtualTime(t, fmt.Sprint("replica ", victim), func(t *testing.T) {
+			w := newDatabaseWorld(t, 1)
+			address := w.replicas[0].address
+			withVirtualNet(func() { delete(virtualNet.gossip, address) })
+			w.awaitReady(w.start(address))
+			w.setFirewall(w.replicas[1], firewall{zone: 1})
+			w.pass(time.Second)
+
+			w.setLink(w.replicas[victim], databaseDown)
+			w.wantRefusal(w.replicas[victim])
+		})
+	}
+}
+
+func TestAnOutageMayBeginAtAnyTimeOfAStart(t *testing.T) {
+	t.Parallel()
+	for after := time.Millisecond; after < 2*time.Second; after += after/2 + time.Millisecond {
+		runInVirtualTime(t, after.String(), func(t *testing.T) {
+			w := newDatabaseWorld(t, 2)
+			added := w.start("")
+			w.pass(after)
+			w.wantService(databaseDown)
+
+			w.setOutage(sqlmodel.Faults{})
+			w.awaitReady(added)
+		})
+	}
+	inEachOutage(t, "once it is ready", 3, (*databaseWorld).wantService)
+}
+
+func TestANewReplicaWaitsTwoSecondsAtMostForItsPeers(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		w := newDatabaseWorld(t, 2)
+		took := func(r *worldReplica) time.Duration { return w.awaitReady(r).readyAt - r.startedAt }
+		if got := took(w.start("")); got > 500*time.Millisecond {
+			t.Errorf("a start beside running replicas takes %v, want at most 500 ms", got)
+		}
+		w.kill(w.replicas[0])
+		if got := took(w.start("")); got < time.Second || got > 2*time.Second {
+			t.Errorf("a start beside a killed replica takes %v, want 1 to 2 s", got)
+		}
+	})
+}
+
+// Gossip does not reach the new replica, so the others learn of its logouts only from the database.
+func TestReplicasReadWhileTheirPoolsAreFull(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		w := newDatabaseWorld(t, 2)
+		for _, r := range w.running() {
+			w.fillPool(r)
+		}
+		w.pass(repairedWithin)
+		w.setFirewall(w.start(""), firewall{zone: 1})
+		w.pass(registeredTo + repairedWithin)
+		if seen := w.oracle.oracleTally; seen.refused > 0 || seen.longestPass > 0 {
+			w.failf("the oracle has seen %+v, want exact answers", seen)
+		}
+	})
+}
+
+func TestFullPoolsDoNotPreventTheRollCall(t *testing.T) {
+	t.Parallel()
+	inEachOutage(t, "full", 3, func(w *databaseWorld, outage sqlmodel.Faults) {
+		for _, r := range w.running() {
+			w.fillPool(r)
+		}
+		w.wantService(outage)
+	})
+}
+
+// The others refuse checks while the replica hangs, because they cannot tell that from a partition.
+func TestAReplicaThatHasHungIsExcusedWhenItStops(t *testing.T) {
+	t.Parallel()
+	for _, count := range []int{2, 3} {
+		inEachOutage(t, "13 s", count, func(w *databaseWorld, outage sqlmodel.Faults) {
+			w.setOutage(outage)
+			w.pass(repairedWithin)
+			hung := w.replicas[1]
+			w.freeze(hung)
+			w.pass(13 * time.Second)
+			wantRefusing(w.t, w.replicas[0].node, "the replica n1")
+
+			w.stop(hung)
+			wantThroughout(w.t, time.Minute, rescind.Valid, w.replicas[0].node)
+		})
+	}
+}
+
+func TestANewMemberGetsTheWholeLimitToAnswer(t *testing.T) {
+	const old, added = gossip.Origin(1), gossip.Origin(2)
+	roll := rollCall{readAt: time.Minute, asOf: time.Hour, answered: map[gossip.Origin]time.Duration{old: time.Hour}}
+	roll.addMembers(&view{at: time.Hour + time.Second, members: []gossip.Member{{Origin: old}, {Origin: added}}})
+	if roll.moveToOldest(time.Hour + time.Second); roll.asOf != time.Hour || len(roll.answered) != 2 {
+		t.Errorf("the roll call is %+v, want it to call both members, and to stay as recent as it was", roll)
+	}
+}
+
+// The first read after the outage has waited long for a connection, so another roll call follows it.
+func TestAnExcuseOutlastsASlowRead(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		w := newDatabaseWorld(t, 2)
+		d := w.replicas[0].node.backend.(*databaseBackend)
+		peer := gossip.Origin(w.replicas[1].node.backend.Identity().Origin)
+		next := &databaseBackend{Log: d.Log, roll: &rollCall{answered: map[gossip.Origin]time.Duration{peer: forever}}}
+		if got := next.replicasToCall(steady())[peer]; got != forever {
+			t.Errorf("the next roll call waits for the replica since %v, want it excused", got)
+		}
+	})
+}
