@@ -87,7 +87,7 @@ func TestAKilledReplicaCostsNoService(t *testing.T) {
 		r := newReplicas(t, *replicasInMemory, true, false)
 		wantThroughout(t, pastTheLimit, rescind.Valid, r.nodes...)
 		cutOff(r.nodes[0], true)
-		wantThroughout(t, rules.ForgetAfterInMemory+pastTheLimit, rescind.Valid, r.nodes[1:]...)
+		wantThroughout(t, r.nodes[1].state.currentPolicy().ForgetAfter+pastTheLimit, rescind.Valid, r.nodes[1:]...)
 		r.revoke(1, "after the kill", rescind.AckDefault)
 	})
 }

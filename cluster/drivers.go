@@ -57,6 +57,16 @@ func (d Drivers) forReplicas() Drivers {
 	return d
 }
 
+// watchingMembers returns drivers whose gossip can tell that a member has crashed.
+func (d Drivers) watchingMembers() Drivers {
+	open := d.OpenMemberlist
+	d.OpenMemberlist = func(e delivery.Endpoint, options delivery.MemberlistOptions) (delivery.Memberlist, error) {
+		options.WatchesMembers = true
+		return open(e, options)
+	}
+	return d
+}
+
 var errNoStoreDrivers = errors.New(
 	"cluster: a data directory and JetStream need drivers; set Config.Drivers to drivers.All")
 

@@ -404,10 +404,10 @@ func (g *virtualGossip) Survey(ctx context.Context, reached, missing []gossip.Or
 	for _, address := range addresses {
 		seen := s.Sightings[address]
 		last, hadMember := lastAt[address]
-		seen.HadMember, seen.Goodbye = hadMember || address == g.address, last.State == delivery.PeerLeft
+		seen.HadMember, seen.Vacated = hadMember || address == g.address, last.State == delivery.PeerLeft
 		switch err := g.Contact(ctx, address); {
 		case errors.Is(err, errRefused):
-			seen.Response = sightingRefused
+			seen.Response, seen.Vacated = sightingRefused, true // All addresses are on one machine.
 		case errors.Is(err, context.DeadlineExceeded), ctx.Err() != nil:
 			seen.Response = sightingTimedOut
 		case err != nil:

@@ -209,7 +209,7 @@ func (d *dynamicMembership) pruneEnded(now time.Duration) {
 	}
 }
 
-func (d *dynamicMembership) describe(b *Heartbeat) { b.Founder = d.cluster.current() }
+func (d *dynamicMembership) describe(_ time.Duration, b *Heartbeat) { b.Founder = d.cluster.current() }
 
 func (d *dynamicMembership) config() *MemberConfig { return nil }
 

@@ -50,7 +50,7 @@ type admissionPolicy interface {
 // heartbeatPolicy writes and reads the parts of messages that depend on the kind of membership.
 type heartbeatPolicy interface {
 	// describe adds the cluster's identity or the member configuration to an outgoing heartbeat.
-	describe(b *Heartbeat)
+	describe(now time.Duration, b *Heartbeat)
 
 	// config returns the member configuration for an outgoing Ack, or nil.
 	config() *MemberConfig

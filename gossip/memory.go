@@ -102,9 +102,10 @@ func (m *memoryMembership) hasMissedList(now time.Duration, p *peer) bool {
 	return misses(p.listStart(), p.coldStart(), m.start) || m.peers.hasMissedList(now, p)
 }
 
-func (m *memoryMembership) describe(b *Heartbeat) {
-	m.dynamicMembership.describe(b)
+func (m *memoryMembership) describe(now time.Duration, b *Heartbeat) {
+	m.dynamicMembership.describe(now, b)
 	b.InMemory, b.ListStart, b.Standing = true, m.start, m.count.Standing()
+	b.Standing.Member = b.Standing.Member && !m.wasFrozen(now) // The majority may have forgotten this node meanwhile.
 	b.SetColdStart(m.coldStart)
 }
 

@@ -123,8 +123,8 @@ func (s *storeMembership) coldStart(now time.Duration) rescind.Millis {
 	return s.coldStartAt
 }
 
-func (s *storeMembership) describe(b *Heartbeat) {
-	s.dynamicMembership.describe(b)
+func (s *storeMembership) describe(now time.Duration, b *Heartbeat) {
+	s.dynamicMembership.describe(now, b)
 	start := s.start()
 	b.JoinsMemory, b.TookOver = true, start != 0
 	// A replica may not reach the missed holder, so this node withholds a start time that is too early.

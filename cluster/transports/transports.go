@@ -35,7 +35,7 @@ func openMemberlist(e delivery.Endpoint, o delivery.MemberlistOptions) (delivery
 	memberlist, err := transport.NewMemberlist(transport.MemberlistConfig{
 		Cluster: e.Cluster, Name: e.Name, Node: e.Node, Handler: e.Handler, OnChange: e.OnChange, Logger: e.Logger,
 		Bind: o.Bind, Advertise: o.Advertise, Join: o.Join, Regional: o.Regional, MaxStreamBytes: o.MaxStreamBytes,
-		Keys: o.Keys, SparseChecks: o.SparseChecks, JoinGrace: o.JoinGrace,
+		Keys: o.Keys, SparseChecks: o.SparseChecks, WatchesMembers: o.WatchesMembers, JoinGrace: o.JoinGrace,
 	})
 	if err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ func TestConfigCommandsWithTheMemoryStore(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "node.yaml")
 	printed := says(t, 0, "config", "print", "--store.kind=memory", alone)
-	if !strings.Contains(printed, "ack: majority #") || !strings.Contains(printed, "forget-after: 30s #") {
+	if !strings.Contains(printed, "ack: majority #") || !strings.Contains(printed, "forget-after: 12s #") {
 		t.Errorf("the defaults of the store are missing:\n%s", printed)
 	}
 	put(t, file, printed)

@@ -55,6 +55,10 @@ type MemberlistConfig struct {
 	// how memberlist spreads the news of members: with more repeats if Join is set, and with rarer exchanges if not.
 	SparseChecks bool
 
+	// WatchesMembers makes the node keep an idle connection to each member, so that [Memberlist.Survey] can tell a
+	// crash from a firewall.
+	WatchesMembers bool
+
 	// JoinGrace is for seeds that normally list starting and stopped nodes too. If it is not 0, a failure to join is
 	// logged as a warning only once this node has been without members for that long.
 	JoinGrace time.Duration
@@ -248,11 +252,12 @@ func (m *Memberlist) Status() delivery.Status {
 	return s
 }
 
-// notify calls OnChange from its own goroutine, because memberlist holds a lock during its callbacks.
+// notify reacts to changes of the members in its own goroutine, because memberlist holds a lock during its callbacks.
 func (m *Memberlist) notify(ctx context.Context) {
 	for {
 		select {
 		case <-m.changed:
+			m.watchMembers(ctx)
 			if m.cfg.OnChange != nil {
 				m.cfg.OnChange()
 			}

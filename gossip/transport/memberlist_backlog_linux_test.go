@@ -82,8 +82,9 @@ func initiatorSeesLateEcho(t *testing.T, m *Memberlist) bool {
 
 func responderSeesLatePing(t *testing.T, m *Memberlist) bool {
 	initiator, responder := net.Pipe()
+	bound := &boundConn{Conn: responder, release: func() bool { return true }}
 	var responding sync.WaitGroup
-	responding.Go(func() { m.pathConn(t.Context(), responder) })
+	responding.Go(func() { m.pathConn(t.Context(), &countedConn{boundConn: bound}) })
 	defer responding.Wait()
 	defer initiator.Close()
 	if err := m.paths.write(initiator, pathMessage{Kind: pathCheck, Nonce: 1}); err != nil {

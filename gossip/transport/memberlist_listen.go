@@ -57,6 +57,7 @@ func (m *Memberlist) listen(ctx context.Context) error {
 		m.transport.envelopes = newEnvelopes(m.cfg.Cluster, &m.counters)
 	}
 	m.transport.inbound.SetKnown(m.roster.has)
+	m.transport.watches.SetKnown(m.roster.has)
 	m.transport.bytes.SetKnown(m.roster.has)
 	m.transport.answers.SetKnown(m.roster.has)
 	m.transport.pathDatagram, m.transport.pathConn, m.transport.dataConn = m.pathDatagram, m.pathConn, m.receiveStream

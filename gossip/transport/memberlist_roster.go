@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -128,6 +129,10 @@ type roster struct {
 	// from the map all, because a goodbye may arrive before memberlist reports that the process joined.
 	goodbyes map[string]time.Time
 
+	// watches holds the state of each process's watch, by memberlist name. A watch outlives the entry of a member that
+	// dies and returns.
+	watches map[string]watchState
+
 	reach atomic.Pointer[[]*member] // an immutable list of live members, newest first, one for each address
 }
 
@@ -232,6 +237,7 @@ func (r *roster) prune(now time.Time) {
 			delete(r.goodbyes, name)
 		}
 	}
+	maps.DeleteFunc(r.watches, func(name string, _ watchState) bool { return r.all[name] == nil })
 }
 
 // publish rebuilds the list of live members that roster.reachable returns. A node that restarts at the same address has
@@ -307,7 +313,7 @@ func (r *roster) leave() (known []*member) {
 }
 
 func newRoster() *roster {
-	r := &roster{all: make(map[string]*member), goodbyes: make(map[string]time.Time)}
+	r := &roster{all: map[string]*member{}, goodbyes: map[string]time.Time{}, watches: map[string]watchState{}}
 	r.reach.Store(new([]*member))
 	return r
 }

@@ -76,7 +76,7 @@ type transport struct {
 	data         func(msg []byte)
 	dataConn     func(conn *countedConn)
 	pathDatagram func(sealed []byte)
-	pathConn     func(ctx context.Context, conn net.Conn)
+	pathConn     func(ctx context.Context, conn *countedConn)
 
 	tcp     *net.TCPListener
 	udp     *net.UDPConn
@@ -84,6 +84,7 @@ type transport struct {
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	inbound *admission.Limiter // limits the number of incoming connections
+	watches *admission.Limiter // limits the number of incoming connections that stay open
 	bytes   *admission.Limiter // limits the memory of incoming connections
 	answers *admission.Limiter // limits the memory of outgoing connections
 	running sync.WaitGroup
@@ -100,6 +101,7 @@ func newTransport(
 		packets: make(chan *memberlist.Packet, packetBacklog),
 		streams: make(chan net.Conn),
 		inbound: admission.NewLimiter("connections to gossip.bind", maxInbound, log),
+		watches: admission.NewLimiter("idle connections to gossip.bind", 2*maxMembers, log),
 		bytes:   admission.NewLimiter("bytes of connections to gossip.bind", cmp.Or(streamBytes, defaultStreamBytes), log),
 		answers: admission.NewLimiter("bytes of answers to gossip", answerBytes, log),
 	}

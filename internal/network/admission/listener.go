@@ -62,6 +62,13 @@ func (l *Limiter) Admit(conn net.Conn) net.Conn {
 	return &admittedConn{Conn: conn, limiter: l, from: from}
 }
 
+// Exempt releases the unit of a connection that Admit has returned, and leaves the connection open.
+func Exempt(conn net.Conn) {
+	if c, ok := conn.(*admittedConn); ok {
+		c.release()
+	}
+}
+
 // AddrOf returns the IP address of a, or the zero address if a has none.
 func AddrOf(a net.Addr) netip.Addr {
 	if tcp, ok := a.(*net.TCPAddr); ok {
@@ -101,6 +108,8 @@ func (c *admittedConn) CloseWrite() error {
 // Close closes the connection and releases its unit. It is safe to call more than once.
 func (c *admittedConn) Close() error {
 	err := c.Conn.Close() // close before releasing the slot, so the limit always holds
-	c.once.Do(func() { c.limiter.Release(c.from, 1) })
+	c.release()
 	return err
 }
+
+func (c *admittedConn) release() { c.once.Do(func() { c.limiter.Release(c.from, 1) }) }

@@ -115,15 +115,17 @@ func TestReplicasStartAList(t *testing.T) {
 		"NATS is down":    {replicas: 3, natsDown: true, first: true, seconds: 15},
 		"a misspelled seed": {replicas: 3, seconds: 45, provisional: true,
 			platform: platform{listsNobody: true}},
-		"a Service without the port": {replicas: 3, seconds: 45, provisional: true,
+		"a Service without the port": {replicas: 3, seconds: 60, provisional: true,
 			platform: platform{listsNobody: true, strangers: strangers(1, survey.Refused)}},
 		"half of the machines are dead": {replicas: 1, seconds: 60, provisional: true,
 			platform: platform{strangers: strangers(1, survey.TimedOut)}},
-		"fixed seeds that refuse": {replicas: 1, seconds: 3,
+		"most fixed seeds refuse": {replicas: 1, seconds: never,
 			platform: platform{fixedSeeds: true, strangers: strangers(2, survey.Refused)}},
+		"one fixed seed refuses": {replicas: 2, seconds: 15,
+			platform: platform{fixedSeeds: true, strangers: strangers(1, survey.Refused)}},
 		"a dead fixed seed": {replicas: 2, first: true, seconds: 15,
 			platform: platform{fixedSeeds: true, strangers: strangers(1, survey.TimedOut)}},
-		"old pods without Rescind": {replicas: 1, first: true, seconds: 3, isUndated: true,
+		"old pods without Rescind": {replicas: 1, first: true, seconds: 3, isUndated: true, provisional: true,
 			platform: platform{strangers: strangers(3, survey.Refused)}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -315,8 +317,10 @@ func TestScalingUpWithBadPodsCausesNo503(t *testing.T) {
 		s.scaleTo(8, nil)
 		s.throughout(2*time.Second, "the new pods start", all(old, s.serves))
 		for _, r := range s.replicas[2:] {
-			if s.vanish(r, forGood); copies {
-				r.afterStop = survey.Refused
+			if r.listedUntil = forGood; copies {
+				s.kill(r)
+			} else {
+				s.vanish(r, forGood)
 			}
 		}
 		s.throughout(40*time.Second, "the new pods have crashed", all(old, s.serves))
@@ -366,7 +370,7 @@ func TestTheOlderOfTwoConfirmsNothingByWinningTheTie(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "gossip reject")
 	s.vanish(s.running(2)[1], forGood)
-	s.throughout(29*time.Second, "the older replica waits", all(s.replicas, not(s.confirms)))
+	s.throughout(11*time.Second, "the older replica waits", all(s.replicas, not(s.confirms)))
 	s.within(2*time.Second, "the older replica confirms", all(s.replicas, s.confirms))
 }
 
@@ -388,7 +392,7 @@ func TestUsersNoticeInjectedBugs(t *testing.T) {
 	for want, bug := range map[error]func(*replica, *gossip.Survey){
 		errLogoutPasses: func(_ *replica, s *gossip.Survey) { // A member that times out counts as stopped.
 			for address, seen := range s.Sightings {
-				seen.Goodbye = seen.HadMember
+				seen.Vacated = seen.HadMember
 				s.Sightings[address] = seen
 			}
 		},

@@ -78,6 +78,10 @@ func (o *oracle) fail(format string, args ...any) {
 }
 
 func (o *oracle) confirmed(f *fleet, r *replica, l *logout) {
+	if f.record != nil {
+		f.record.logouts = append(f.record.logouts, confirmedLogout{l, r, f.now})
+		return
+	}
 	o.logouts = append(o.logouts, &trackedLogout{logout: l, lackedAt: f.now})
 	if f.users != nil {
 		f.users.logouts = append(f.users.logouts, confirmedLogout{l, r, f.now})
@@ -102,6 +106,9 @@ func (o *oracle) findable(f *fleet, r *replica) *replica {
 }
 
 func (o *oracle) check(f *fleet) error {
+	if f.record != nil {
+		return f.record.check(f)
+	}
 	for _, r := range f.replicas {
 		if start := r.core.InMemory().ListStart(); start != o.starts[r] {
 			o.startChanged(f, r, start)

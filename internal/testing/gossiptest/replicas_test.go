@@ -194,7 +194,7 @@ func (f *fleet) runFaults(d time.Duration) error {
 		r.dnsUpAt = 0
 	}
 	// A replica that has lost its source may know members without an address. It starts a list once it forgets them.
-	if err := f.await(forgetAfter+spreadTime, f.hasOneList); err != nil {
+	if err := f.await(f.forgetAfter()+spreadTime, f.hasOneList); err != nil {
 		return err
 	}
 	return f.pass(spreadTime + time.Second)

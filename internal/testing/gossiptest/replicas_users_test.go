@@ -39,10 +39,21 @@ func (f *fleet) verdict(r *replica, issuedAt rescind.Millis) rescind.Verdict {
 		return rescind.Unknown
 	case !r.covers(issuedAt):
 		return rescind.Predated
-	case f.reject && f.staleness(r) > maxStaleness:
+	case f.reject && f.outOfTouch(r) > maxStaleness:
 		return rescind.Stale
 	}
 	return rescind.Valid
+}
+
+// outOfTouch bridges the moments without a staleness bound, as a node does.
+func (f *fleet) outOfTouch(r *replica) time.Duration {
+	if asOf, known := r.core.Staleness(f.now); known {
+		r.asOf = asOf
+	}
+	if r.asOf == 0 {
+		return forGood
+	}
+	return f.now - r.asOf
 }
 
 // act logs users in and out, and checks the answers of every replica.

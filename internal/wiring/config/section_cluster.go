@@ -60,7 +60,8 @@ func clusterRows(c *Config) []setting {
 		).membersOnly(betweenMembers),
 		row("cluster.forget-after", rules.DefaultForgetAfter, duration(&c.Cluster.ForgetAfter, positive, unbounded),
 			"how long an unreachable member still counts toward staleness and acknowledgements; with store.kind memory only "+
-				"toward staleness; the default is 30s in memory and with a database", live).membersOnly(betweenMembers),
+				"toward staleness and the majority; the default is 30s with a database; in memory it is checks.max-staleness "+
+				"plus 2s, at most 30s, or 30s under checks.on-stale serve", live).membersOnly(betweenMembers),
 	}
 }
 

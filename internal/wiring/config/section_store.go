@@ -88,15 +88,16 @@ func (r *reading) memoryStore(c *Config) {
 		return
 	}
 	c.Data.Dir = ""
+	servesStale := c.Checks.OnStale == settingtext.ServeStale
 	// These two values are for Print. The node gets zero for a setting that was not given, and applies its own default.
 	if !c.Given("revocations.ack") {
 		c.Revocations.Ack = rules.AckInMemory
-		if c.Checks.OnStale != settingtext.ServeStale {
+		if !servesStale {
 			c.Revocations.Ack = rescind.AckMajority
 		}
 	}
 	if !c.Given("cluster.forget-after") {
-		c.Cluster.ForgetAfter = rules.ForgetAfterInMemory
+		c.Cluster.ForgetAfter = rules.ForgetAfterInMemory(c.Checks.MaxStaleness, servesStale)
 	}
 	r.refuseWithMemory(c)
 }

@@ -12,7 +12,7 @@ import (
 func TestMemoryStoreDefaults(t *testing.T) {
 	c := mustLoad(t, []string{"--store.kind=memory"}, []string{"RESCIND_DATA_DIR="}, "")
 	if !c.InMemory() || c.StoresOnDisk() || c.Data.Dir != "" || c.Revocations.Ack.String() != "majority" ||
-		c.Cluster.ForgetAfter != 30*time.Second {
+		c.Cluster.ForgetAfter != 12*time.Second {
 		t.Errorf("the settings are %+v", c)
 	}
 	if printed := print(t, c); !reflect.DeepEqual(settled(mustLoad(t, nil, nil, printed)), settled(c)) {

@@ -1,0 +1,116 @@
+package transport
+
+import (
+	"net"
+	"testing"
+	"time"
+
+	"rescind/internal/protocol/survey"
+	"rescind/internal/testing/fixtures"
+)
+
+// watchedPair returns two members, once the first has an idle connection to the second.
+func watchedPair(t *testing.T) (watcher, other peerNode) {
+	t.Helper()
+	watcher = startGossip(t, 1, func(c *MemberlistConfig) { c.WatchesMembers = true })
+	other = startGossip(t, 2, nil, watcher.Addr())
+	fixtures.Eventually(t, "a watch that leaves the limit on connections alone", func() bool {
+		return other.transport.watches.Stats().Used == 1 && other.transport.inbound.Stats().Used == 0
+	})
+	return watcher, other
+}
+
+func TestAWatchShowsACrash(t *testing.T) {
+	t.Parallel()
+	watcher, other := watchedPair(t)
+	if watcher.transport.watches.Stats().Used != 0 {
+		t.Error("a node without WatchesMembers watches")
+	}
+
+	if err := other.halt(); err != nil {
+		t.Fatal(err)
+	}
+	fixtures.Eventually(t, "the proof of the crash", func() bool {
+		return watcher.hasProcessEnded(other.Addr(), survey.TimedOut)
+	})
+
+	startGossip(t, 3, func(c *MemberlistConfig) { c.Bind = other.Addr() }, watcher.Addr())
+	fixtures.Eventually(t, "that the proof does not apply to a successor", func() bool {
+		return !watcher.hasProcessEnded(other.Addr(), survey.TimedOut)
+	})
+}
+
+func TestARefusalSufficesOnlyOnTheOwnMachineOrWithoutAWatch(t *testing.T) {
+	t.Parallel()
+	m := startGossip(t, 1, nil)
+	for state, want := range map[watchState]bool{unwatched: false, watched: false, unwatchable: true} {
+		node := listed("far", 2, 7946)
+		node.Addr = net.IPv4(192, 0, 2, 1) // Nothing is sent there, because the entry is in a roster of its own.
+		far := &Memberlist{roster: newRoster()}
+		far.present.Store(m.present.Load())
+		if _, _, err := far.roster.join(node, time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		far.roster.setWatch(far.roster.find(2), state)
+
+		if got := far.hasProcessEnded(node.Address(), survey.Refused); got != want {
+			t.Errorf("in the state %d, a refusal shows a crash: %v", state, got)
+		}
+		if far.hasProcessEnded(node.Address(), survey.TimedOut) {
+			t.Errorf("in the state %d, a timeout shows a crash", state)
+		}
+	}
+	if !m.hasProcessEnded("127.0.0.2:7946", survey.Refused) {
+		t.Error("a refusal on loopback shows nothing")
+	}
+}
+
+// Each case is a peer that answers a watch, and then does something other than crash.
+func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		answer                  pathMessage
+		resets, keepsItsAddress bool
+		want                    watchState
+	}{
+		"a crash":                   {answer: pathMessage{Node: 2, Stays: true}, want: processEnded},
+		"a firewall that resets":    {answer: pathMessage{Node: 2, Stays: true}, resets: true, want: unwatched},
+		"a proxy's idle timeout":    {answer: pathMessage{Node: 2, Stays: true}, keepsItsAddress: true, want: unwatched},
+		"another node's crash":      {answer: pathMessage{Node: 3, Stays: true}, want: unwatched},
+		"a release without watches": {answer: pathMessage{Node: 2}, want: unwatchable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := startGossip(t, 1, nil)
+			listener, err := net.Listen("tcp", freeAddr(t))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer listener.Close()
+			peer := &member{}
+			peer.peer.Node, peer.peer.Address = 2, listener.Addr().String()
+			result := make(chan watchState)
+			go func() { result <- m.watch(t.Context(), peer) }()
+
+			conn, err := listener.Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			conn.Read(make([]byte, 1)) // The mark.
+			question, _ := m.paths.read(conn)
+			tc.answer.Kind, tc.answer.Nonce = pathHere, question.Nonce
+			m.paths.write(conn, tc.answer)
+			if !tc.keepsItsAddress {
+				listener.Close()
+			}
+			if tc.resets {
+				conn.(*net.TCPConn).SetLinger(0)
+			}
+			conn.Close()
+
+			if got := <-result; got != tc.want {
+				t.Errorf("the watch ends in the state %d, want %d", got, tc.want)
+			}
+		})
+	}
+}

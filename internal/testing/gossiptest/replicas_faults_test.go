@@ -1,0 +1,282 @@
+package gossiptest
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind/internal/protocol/survey"
+)
+
+var faultSeeds = flag.Int("sim.faults", 40, "the number of seeds for TestSimFaultsInMemory")
+
+// TestSimFaultsInMemory holds replicas with default settings to both rules of docs/library/guarantees.md.
+func TestSimFaultsInMemory(t *testing.T) {
+	t.Parallel()
+	var judged, logouts int
+	for seed := *firstReplicaSeed; seed < *firstReplicaSeed+*faultSeeds; seed++ {
+		d := newDay(uint64(seed))
+		if err := d.run(); err != nil {
+			d.noteDecisions()
+			t.Errorf("seed %d at %v: %v\n%s", seed, d.now, err, strings.Join(d.oracle.history, "\n"))
+		}
+		judged, logouts = judged+d.record.judged, logouts+len(d.record.logouts)
+	}
+	t.Logf("%d seeds, %d good requests that had to be served, %d confirmed logouts", *faultSeeds, judged, logouts)
+	if min(judged, logouts) == 0 && *faultSeeds > 1 {
+		t.Error("the runs have judged nothing")
+	}
+}
+
+// day is a fleet with default settings, to which faults happen.
+type day struct {
+	*fleet
+	size      int
+	actions   map[time.Duration][]func() // what the platform does later
+	busyUntil time.Duration              // the time of the last action
+	endsAt    time.Duration              // when the latest fault ends
+}
+
+func newDay(seed uint64) *day {
+	f := newFleet(seed)
+	d := &day{fleet: f, size: pick(f, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5), actions: map[time.Duration][]func(){}}
+	if seed%50 == 39 {
+		d.size = 9 // Such a fleet sends slow heartbeats.
+	}
+	f.gossip, f.nats, f.reject, f.listsUnready = true, f.rng.IntN(8) == 0, true, true
+	f.loss, f.walls = pick(f, 0, 0, 0.01), map[string]*wall{}
+	f.record = &faultRecord{backAt: map[*replica]time.Duration{}, voidAt: f.now}
+	if f.fixedSeeds = f.rng.IntN(2) == 0; f.fixedSeeds {
+		for i := range d.size {
+			f.seedList = append(f.seedList, fmt.Sprint("r", i+1))
+		}
+	} else {
+		f.dnsLag = pick(f, 0, 5*time.Second, 30*time.Second)
+	}
+	f.note("fixed seeds: %v; DNS lags by %v; NATS: %v; loss: %v", f.fixedSeeds, f.dnsLag, f.nats, f.loss)
+	return d
+}
+
+// noteDecisions adds the state of each replica to the history.
+func (f *fleet) noteDecisions() {
+	for _, r := range f.replicas {
+		d := r.core.InMemory().Decisions()
+		f.note("%s: list %v, majority %v, %d voters, misses %v, out of touch %v, %d logouts wait; %s; %s", r.name,
+			r.core.InMemory().ListStart(), d.Majority, len(d.Voters), d.MissingMembers, f.outOfTouch(r), len(r.waiting),
+			d.Obstacle(f.ack()), d.Evidence())
+	}
+}
+
+func pick[T any](f *fleet, choices ...T) T { return choices[f.rng.IntN(len(choices))] }
+
+func (d *day) after(delay time.Duration, action func()) {
+	at := d.now + max(delay, fleetTick)
+	d.actions[at], d.busyUntil = append(d.actions[at], action), max(d.busyUntil, at)
+}
+
+// until runs the fleet and the platform's actions.
+func (d *day) until(limit time.Duration, done func() bool) error {
+	return d.await(limit, func() bool {
+		for _, action := range d.actions[d.now] {
+			action()
+		}
+		delete(d.actions, d.now)
+		return done()
+	})
+}
+
+func (d *day) wait(length time.Duration) error {
+	end := d.now + length
+	return d.until(length, func() bool { return d.now >= end })
+}
+
+// run starts the fleet, injects a few faults, and requires that the fleet recovers.
+func (d *day) run() error {
+	if err := d.startFleet(); err != nil {
+		return err
+	}
+	for range 2 + d.rng.IntN(3) {
+		d.injectFault()
+		if err := d.wait(d.gap()); err != nil {
+			return err
+		}
+	}
+	return d.recover()
+}
+
+// gap returns the time until the next fault. It favours the edges of the rule, and the end of the last fault.
+func (d *day) gap() time.Duration {
+	toEnd := max(0, d.endsAt-d.now-d.upTo(2*time.Second))
+	return pick(d.fleet, d.upTo(2*time.Second), d.upTo(nextLossAfter), nextStopAfter, nextLossAfter+d.upTo(3*time.Second),
+		nextLossAfter, toEnd)
+}
+
+// startFleet starts all replicas, perhaps during an outage, or behind firewalls that nobody has opened yet.
+func (d *day) startFleet() error {
+	if d.rng.IntN(4) == 0 {
+		d.emptyUntil = dawn.Add(time.Hour)
+	}
+	for range d.size {
+		d.start().startedAt = -forGood // DNS has had time to list the first replicas.
+	}
+	switch d.rng.IntN(12) {
+	case 0:
+		for _, r := range d.replicas {
+			d.raise(wall{stopsIn: true, stopsOut: true, response: survey.Refused}, 20*time.Second, r)
+		}
+	case 1:
+		d.after(d.upTo(5*time.Second), d.injectLoss)
+	}
+	return d.recover()
+}
+
+// recover lets all faults end, and the platform restore the replicas. All of them must then serve.
+func (d *day) recover() error {
+	if err := d.until(forGood, func() bool { return d.now >= d.busyUntil }); err != nil {
+		return err
+	}
+	d.scaleUp(d.size - len(d.replicas))
+	works := func(r *replica) bool { return d.serves(r) && d.confirms(r) }
+	isWell := func() bool { return d.now%checkEvery == 0 && d.hasOneList() && all(d.replicas, works)() }
+	if err := d.until(2*survey.Patience+d.dnsLag, isWell); err != nil {
+		return fmt.Errorf("the fleet does not recover: %w", err)
+	}
+	err := d.wait(memberAfter)
+	d.record.resume(d.fleet)
+	return err
+}
+
+func (d *day) injectFault() {
+	if len(d.replicas) == 0 {
+		return
+	}
+	switch d.rng.IntN(10) {
+	case 0, 1:
+		d.replace(d.crash, d.victims(len(d.replicas)-1)...)
+	case 2, 3:
+		d.replace(d.stop, d.victims(1)...)
+	case 4:
+		d.rollOut(pick(d.fleet, d.crash, d.stop))
+	case 5:
+		d.scaleUp(1 + d.rng.IntN(2))
+	default:
+		d.injectLoss()
+	}
+}
+
+// victims returns at least one and at most n random replicas, and favours the oldest.
+func (d *day) victims(n int) []*replica {
+	replicas := slices.Clone(d.replicas)
+	rest := replicas[d.rng.IntN(2):]
+	d.rng.Shuffle(len(rest), func(i, j int) { rest[i], rest[j] = rest[j], rest[i] })
+	return replicas[:1+d.rng.IntN(max(1, n))]
+}
+
+func (d *day) injectLoss() {
+	half := len(d.replicas) / 2
+	victims, length := d.victims(half), pick(d.fleet, d.upTo(8*time.Second), d.upTo(40*time.Second))+fleetTick
+	d.record.lose(d.fleet, victims, length)
+	d.endsAt = d.now + length
+	switch d.rng.IntN(7) {
+	case 0, 1:
+		for _, r := range victims {
+			d.vanish(r, length)
+			d.after(length, func() { d.succeed(r) })
+		}
+	case 2:
+		for _, r := range victims {
+			d.note("%s is frozen until %v", r.name, d.endsAt)
+			r.thawsAt = max(r.thawsAt, d.endsAt)
+		}
+		d.after(length, func() {})
+	case 3:
+		unlistsAt := pick(d.fleet, 0, d.now+d.upTo(20*time.Second))
+		d.raise(wall{stopsIn: true, stopsOut: true, stopsNATS: true, unlistsAt: unlistsAt}, length, victims...)
+	case 4:
+		d.raise(wall{stopsIn: true, stopsOut: true, response: survey.Refused}, length, victims...)
+	case 5:
+		d.raise(wall{stopsIn: true}, length, victims...)
+	case 6:
+		d.raise(wall{stopsOut: true}, length, victims...)
+	}
+}
+
+// raise puts the replicas' addresses behind a wall for the given time.
+func (d *day) raise(w wall, length time.Duration, replicas ...*replica) {
+	for _, r := range replicas {
+		d.note("%s is behind the wall %+v until %v", r.address, w, d.now+length)
+		d.walls[r.address] = &w
+		d.after(length, func() {
+			if d.walls[r.address] == &w {
+				delete(d.walls, r.address)
+				d.record.backAt[d.lastAt(r.address)] = max(d.record.backAt[r], d.now+returnsWithin)
+			}
+		})
+	}
+}
+
+// crash kills a process. A container's address soon drops packets, while a machine's goes on refusing.
+func (d *day) crash(r *replica) {
+	d.record.end(d.fleet, r, nextLossAfter)
+	if !d.fixedSeeds {
+		r.afterStop = pick(d.fleet, survey.Refused, survey.TimedOut)
+	}
+	d.kill(r)
+}
+
+func (d *day) stop(r *replica) {
+	if d.now < r.thawsAt {
+		d.crash(r)
+		return
+	}
+	d.note("%s begins to stop", r.name)
+	d.record.end(d.fleet, r, nextStopAfter)
+	if !d.fixedSeeds {
+		r.afterStop = survey.TimedOut
+	}
+	d.stopGracefully(r)
+}
+
+// replace ends the replicas, and most often starts successors.
+func (d *day) replace(end func(*replica), replicas ...*replica) {
+	for _, r := range replicas {
+		if r.core == nil || r.stopBy != 0 {
+			continue
+		}
+		end(r)
+		if d.rng.IntN(4) > 0 {
+			d.after(max(0, r.stopBy-d.now)+d.upTo(time.Second)+fleetTick, func() { d.succeed(r) })
+		}
+	}
+}
+
+// succeed starts r's successor. With fixed seeds, it always has r's address.
+func (d *day) succeed(r *replica) {
+	switch isFree := d.lastAt(r.address).core == nil; {
+	case isFree && (d.fixedSeeds || d.rng.IntN(3) == 0):
+		d.startAt(r.address)
+	case !d.fixedSeeds:
+		d.start()
+	}
+}
+
+func (d *day) rollOut(end func(*replica)) {
+	for i, r := range d.replicas {
+		d.after(time.Duration(i)*6*time.Second, func() { d.replace(end, r) })
+	}
+}
+
+func (d *day) scaleUp(n int) {
+	for _, address := range d.seedList {
+		if n > 0 && d.lastAt(address).core == nil {
+			d.startAt(address)
+			n--
+		}
+	}
+	for ; n > 0 && !d.fixedSeeds; n-- {
+		d.start()
+	}
+}

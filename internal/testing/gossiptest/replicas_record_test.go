@@ -1,0 +1,142 @@
+package gossiptest
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"rescind"
+)
+
+var errRefusal = errors.New("a good request is refused")
+
+// These are the times of docs/library/guarantees.md.
+const (
+	memberAfter     = 3 * time.Second  // A replica that has been ready for this long is a member.
+	nextLossAfter   = 13 * time.Second // An earlier loss or crash may cost the majority.
+	nextStopAfter   = 6 * time.Second  // So may an earlier clean stop.
+	returnsWithin   = 8 * time.Second  // A lost replica is a member again this long after its fault has ended.
+	staleAtEarliest = 6 * time.Second  // maxStaleness, less the age of a healthy replica's bound
+)
+
+// faultRecord judges every answer by the two rules of docs/library/guarantees.md. It knows only from the injected faults
+// when the rule of availability applies.
+type faultRecord struct {
+	lossAt time.Duration              // the time of the latest loss, or 0
+	backAt map[*replica]time.Duration // when each replica that a loss has hit must serve again
+
+	// voidAt is when the faults exceeded the rule of availability, or 0. The replicas that were ready by then may refuse
+	// from refusesFrom on.
+	voidAt, refusesFrom time.Duration
+
+	login   rescind.Millis // the time of issue of a good token
+	logouts []confirmedLogout
+
+	judged int // how many good requests had to be served
+}
+
+// isHit reports whether a loss affects r.
+func (rec *faultRecord) isHit(f *fleet, r *replica) bool {
+	return f.walls[r.address] != nil || f.now < rec.backAt[r]
+}
+
+// survivors returns the number of members that would remain without the victims.
+func (rec *faultRecord) survivors(f *fleet, victims []*replica) (n int) {
+	for _, r := range f.replicas {
+		isMember := r.readyAt != 0 && f.now-r.readyAt >= memberAfter && r.stopBy == 0 && !rec.isHit(f, r)
+		if isMember && !slices.Contains(victims, r) {
+			n++
+		}
+	}
+	return n
+}
+
+func (rec *faultRecord) followsLoss(f *fleet, within time.Duration) bool {
+	return rec.lossAt != 0 && f.now-rec.lossAt < within
+}
+
+// lose records that the victims are silenced or cut off for the duration d.
+func (rec *faultRecord) lose(f *fleet, victims []*replica, d time.Duration) {
+	if rec.followsLoss(f, nextLossAfter) || len(victims) >= rec.survivors(f, victims) {
+		rec.void(f)
+	}
+	rec.lossAt = f.now
+	for _, r := range victims {
+		rec.backAt[r] = max(rec.backAt[r], f.now+d+returnsWithin)
+	}
+}
+
+// end records that a process ends. That is free unless it follows a loss within the given time.
+func (rec *faultRecord) end(f *fleet, r *replica, within time.Duration) {
+	if rec.followsLoss(f, within) || rec.survivors(f, []*replica{r}) == 0 {
+		rec.void(f)
+	}
+}
+
+func (rec *faultRecord) void(f *fleet) {
+	if rec.voidAt != 0 {
+		return
+	}
+	f.note("the rule of availability ends")
+	rec.voidAt, rec.refusesFrom = f.now, f.now+staleAtEarliest
+	if rec.followsLoss(f, returnsWithin) { // The bound may not have got past that loss yet.
+		rec.refusesFrom = rec.lossAt + staleAtEarliest
+	}
+}
+
+// resume makes the rule of availability apply again. The faults may have ended the list, so the users log in again.
+func (rec *faultRecord) resume(f *fleet) {
+	f.note("the rule of availability applies")
+	rec.voidAt, rec.lossAt, rec.login = 0, 0, dawn.Add(f.now)
+}
+
+func (rec *faultRecord) mustServe(f *fleet, r *replica) bool {
+	isPromised := rec.voidAt == 0 || f.now < rec.refusesFrom && r.readyAt < rec.voidAt
+	return isPromised && !rec.isHit(f, r)
+}
+
+// check sends each ready replica a good token and the ended ones, and sometimes a logout.
+func (rec *faultRecord) check(f *fleet) error {
+	if f.now%(2*checkEvery) != 0 {
+		return nil
+	}
+	rec.dropLostLogouts(f)
+	for _, r := range f.replicas {
+		if r.readyAt == 0 || f.now < r.thawsAt {
+			continue
+		}
+		verdict := f.verdict(r, rec.login)
+		if rec.mustServe(f, r) {
+			if rec.judged++; verdict != rescind.Valid {
+				return fmt.Errorf("%w at %s: %v", errRefusal, r.name, verdict)
+			}
+		}
+		if err := rec.checkLogouts(f, r); err != nil {
+			return err
+		}
+		if r.stopBy == 0 && f.rng.IntN(60) == 0 {
+			f.logOut(r, f.wall(r))
+		}
+	}
+	return nil
+}
+
+// checkLogouts excuses a provisional list, which is a stated limit.
+func (rec *faultRecord) checkLogouts(f *fleet, r *replica) error {
+	for _, l := range rec.logouts {
+		if f.now-l.at > maxStaleness && !r.holds(l.logout) && f.verdict(r, l.issuedAt) == rescind.Valid && !isProvisional(r) {
+			return fmt.Errorf("%w at %s; %s confirmed it at %v", errLogoutPasses, r.name, l.by.name, l.at)
+		}
+	}
+	return nil
+}
+
+// dropLostLogouts drops the logouts whose holders have all died in faults beyond the rule, which is a stated limit.
+func (rec *faultRecord) dropLostLogouts(f *fleet) {
+	if rec.voidAt != 0 {
+		rec.logouts = slices.DeleteFunc(rec.logouts, func(l confirmedLogout) bool {
+			return !slices.ContainsFunc(f.replicas, func(r *replica) bool { return r.readyAt != 0 && r.holds(l.logout) })
+		})
+	}
+}
