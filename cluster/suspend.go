@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/replica"
 )
@@ -21,6 +22,7 @@ import (
 // Suspend returns the same errors as Revoke. A node that is not ready returns rescind.ErrNotReady. If a reader of the
 // feed does not enforce suspensions, Suspend succeeds and the receipt has a warning.
 func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
+	nodeapi.NoteRevocation(ctx)
 	var receipt rescind.Receipt
 	request, err := n.replica.Suspension(s, ack, n.cfg.Now())
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 )
 
 // logoutGrace is the age below which no logout ends a request. Ordinary requests thus finish, and need no watch.
@@ -28,14 +29,17 @@ func (m *middleware) serveAdmitted(w http.ResponseWriter, r *http.Request, v *Ve
 	mayStream := r.Method == http.MethodGet || r.Method == http.MethodConnect // HTTP/2 opens a WebSocket with CONNECT.
 	switch {
 	case m.watcher != nil:
-		var stop func()
-		ctx, stop = UntilRevoked(ctx, m.watcher, v)
+		watched, stop := UntilRevoked(ctx, m.watcher, v)
 		defer stop()
+		ending := &tokenContext{Context: watched}
+		defer m.endResponse(w, r, ending)
+		ctx = ending
 	case m.outlives:
 		exempt(ctx)
 	case mayStream && m.verifier.config.Checker != nil:
 		ending := &logoutContext{Context: ctx, token: v}
 		defer ending.leave()
+		defer m.endResponse(w, r, ending)
 		ctx = ending
 	}
 	next.ServeHTTP(w, r.WithContext(NewContext(ctx, v)))
@@ -49,6 +53,7 @@ type logoutContext struct {
 
 	watch    atomic.Pointer[logoutWatch] // This is set once, by watched.
 	isExempt atomic.Bool                 // A route further in has the option OutliveLogout.
+	revocationMark
 }
 
 // logoutWatch is the part of a logoutContext that a waiting handler needs.
@@ -67,7 +72,7 @@ func (c *logoutContext) Done() <-chan struct{} { return c.watched().ctx.Done() }
 func (c *logoutContext) Err() error            { return c.watched().ctx.Err() }
 
 func (c *logoutContext) Value(key any) any {
-	if key == (logoutContextKey{}) {
+	if key == (logoutContextKey{}) || key == (nodeapi.RevocationObserverKey{}) {
 		return c
 	}
 	if w := c.watch.Load(); w != nil {

@@ -137,6 +137,11 @@ type middleware struct {
 // connection that it has hijacked. The context never ends for these reasons in the request's first second, and never
 // for an expiry or a refresh. [OutliveLogout] turns this off, and [EndWithToken] extends it.
 //
+// A handler that has used such an ended context may have returned early, so its client gets no clean success. If the
+// response has not begun, the [ErrorHandler] answers. Otherwise the transfer breaks. Middleware leaves these alone: an
+// error or redirect, a body with Content-Length, an event stream, a hijacked connection, and the answer of a handler
+// that has passed the request's context to a logout.
+//
 // A request can ask for a fresher check with [VersionHeader] and [MaxStalenessHeader]. A version delays the request
 // for as long as the Checker's WaitFor blocks.
 //
@@ -175,10 +180,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		if mayHaveDeadCookie && usable == nil { // Another site must not be able to delete a cookie.
 			m.verifier.ClearDeadCookies(w.Header(), r, m.places, m.optional)
 		}
-		if m.mapError != nil {
-			err = m.mapError(r, err)
-		}
-		m.onError(w, r, err)
+		m.refuse(w, r, err)
 		return
 	}
 	if verified == nil {
@@ -186,6 +188,13 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		return
 	}
 	m.serveAdmitted(w, r, verified, next)
+}
+
+func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, err error) {
+	if m.mapError != nil {
+		err = m.mapError(r, err)
+	}
+	m.onError(w, r, err)
 }
 
 // admit verifies the token of r and checks the route's requirements. usable is as for Places.ReadUsable.

@@ -10,6 +10,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/internal/base/rules"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 )
 
@@ -34,6 +35,7 @@ const memberWait = 5 * time.Second
 //
 // Calling Revoke again is always safe, and repeats the work.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+	nodeapi.NoteRevocation(ctx)
 	receipt, err := n.revoke(ctx, rev, ack)
 	receipt.Warnings = rev.Key.Warnings()
 	return receipt, err

@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 )
 
@@ -64,6 +65,7 @@ func (n *Lone) Check(t rescind.Token) rescind.Verdict { return n.Replica.Check(&
 
 // Revoke stores a revocation.
 func (n *Lone) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+	nodeapi.NoteRevocation(ctx)
 	var receipt rescind.Receipt
 	record, err := n.Record(rev, ack, n.cfg.Now())
 	if err = cmp.Or(context.Cause(n.alive), err); err == nil {
@@ -75,6 +77,7 @@ func (n *Lone) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 
 // Suspend refuses all tokens of a subject until the suspension ends or Reinstate lifts it.
 func (n *Lone) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
+	nodeapi.NoteRevocation(ctx)
 	request, err := n.Suspension(s, ack, n.cfg.Now())
 	return n.decide(ctx, s.Key(), request, err)
 }
