@@ -192,14 +192,15 @@ func TestANewMemberGetsTheWholeLimitToAnswer(t *testing.T) {
 }
 
 // The first read after the outage has waited long for a connection, so another roll call follows it.
-func TestAnExcuseOutlastsASlowRead(t *testing.T) {
+func TestASlowReadUndoesNoRollCall(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		w := newDatabaseWorld(t, 2)
 		d := w.replicas[0].node.backend.(*databaseBackend)
 		peer := gossip.Origin(w.replicas[1].node.backend.Identity().Origin)
-		next := &databaseBackend{Log: d.Log, roll: &rollCall{answered: map[gossip.Origin]time.Duration{peer: forever}}}
-		if got := next.replicasToCall(steady())[peer]; got != forever {
-			t.Errorf("the next roll call waits for the replica since %v, want it excused", got)
+		earlier := &rollCall{asOf: steady(), answered: map[gossip.Origin]time.Duration{peer: forever}}
+		next := (&databaseBackend{Log: d.Log, roll: earlier}).nextRollCall(steady() - time.Minute)
+		if next.asOf != earlier.asOf || next.answered[peer] != forever {
+			t.Errorf("the next roll call is %+v, want it to know what %+v knew", next, earlier)
 		}
 	})
 }
