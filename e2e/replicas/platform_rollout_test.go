@@ -75,19 +75,24 @@ func TestPlatformReplacementWhileDNSLags(t *testing.T) {
 	})
 }
 
-// The old pods have no Rescind, so they refuse connections to the gossip port. Their tokens stay valid.
+// The old pods have no Rescind, so they refuse connections to the gossip port. Their tokens stay valid. A firewall
+// would refuse too, so logouts are enforced but unconfirmed until most pods are new.
 func TestPlatformFirstDeployment(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	p := newPlatform(t, gossipAlone, "RESCIND_STORE_EMPTY_UNTIL="+now.Add(time.Hour).Format(time.RFC3339))
 	p.Track(p.Sign(jwt.MapClaims{"sub": "ada", "sid": "1", "iat": now.Unix() - 60, "exp": now.Unix() + 1800}))
 	p.Steady = true
-	for _, old := range p.AddNodes(3) {
-		p.Run(p.AddNode())[0].LogInAndOut()
-		p.ProveOneList(p.Running()...)
+	for _, old := range p.AddNodes(3)[:2] {
+		added := p.Run(p.AddNode())[0]
+		token := added.LogIn()
+		added.Expect("a logout while at most half of the pods are new", added.TryLogOut(token, ""), http.StatusAccepted)
+		p.AwaitEnded(token, p.Running()...)
 		old.Disconnect()
 		p.DNS.Unlist(old.IP)
 	}
+	p.Run(p.AddNode())[0].LogInAndOut()
+	p.ProveOneList(p.Running()...)
 }
 
 // Six new pods outnumber the two replicas, but are no members while they are slow to start or crash.
