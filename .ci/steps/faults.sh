@@ -53,8 +53,9 @@ database_faults_with() { # FLAG ...
   report_database_faults "$out"
 }
 
-# quick_outages cuts one of three replicas off from PostgreSQL and its peers, with the default settings.
-quick_outages() { outages_with -faults short; }
+# quick_outages tests the default settings. It cuts one of three replicas off from PostgreSQL and its peers, and takes
+# replicas in memory through a day's events and a few single faults. The scenarios mostly wait, so all run at once.
+quick_outages() { outages_with -faults short -parallel 16; }
 
 outages_with() { # FLAG ...
   [ "$(id -u)" = 0 ] || skip "network namespaces need root"

@@ -1,6 +1,7 @@
 package outages
 
 import (
+	"flag"
 	"fmt"
 	"net"
 	"strings"
@@ -10,6 +11,12 @@ import (
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/sqltest"
+)
+
+var (
+	previousAPI   = flag.String("outages.previous", "", "the program of site.API, as the last release builds it")
+	previousHello = flag.String("outages.previous-hello", "", "examples/hello, as the last release builds it")
+	helloOverride = flag.String("outages.hello", "", "a build of examples/hello to test instead of this tree")
 )
 
 func TestMain(m *testing.M) { launch.Main(m, 4) }
@@ -30,6 +37,10 @@ type mode struct {
 	hasFollower bool // The last node follows the others.
 	hasDisks    bool // The nodes are servers, and named members.
 	hasStream   bool // The nodes are servers, and keep the list in JetStream.
+
+	isHello       bool // The nodes run examples/hello, whose seed is a name in DNS.
+	hasFixedSeeds bool // The nodes of examples/hello list each other's addresses instead.
+	isBusy        bool // The users send more requests.
 }
 
 var (
@@ -40,6 +51,10 @@ var (
 	memory    = mode{name: "memory"}
 	disks     = mode{name: "disks", hasDisks: true}
 	jetStream = mode{name: "JetStream", hasStream: true}
+
+	dnsSeed    = mode{name: "DNS", isHello: true}
+	fixedSeeds = mode{name: "fixed seeds", isHello: true, hasFixedSeeds: true}
+	busy       = mode{name: "busy", isHello: true, isBusy: true}
 )
 
 // fleet is a site whose nodes keep their list in one mode.
@@ -55,6 +70,10 @@ func newFleet(t *testing.T, m mode, count int) *fleet {
 	if m.hasDisks || m.hasStream {
 		config.Program = site.Server
 	}
+	if m.isHello {
+		config.Program = site.PlainHello()
+		config.Program.Path = *helloOverride
+	}
 	f := &fleet{Site: site.New(t, config), mode: m}
 	f.nodes = f.AddNodes(count)
 
@@ -65,6 +84,8 @@ func newFleet(t *testing.T, m mode, count int) *fleet {
 		}
 	case m.hasFollower:
 		makeFollower(f.nodes[count-1], f.nodes[:count-1])
+	case m.hasFixedSeeds:
+		f.Env = append(f.Env, site.Seeds(site.GossipPort, f.nodes...))
 	case m.hasDisks:
 		f.NameMembers(f.nodes...)
 	case m.hasStream:

@@ -1,15 +1,12 @@
 package outages
 
 import (
-	"flag"
 	"testing"
 	"time"
 
 	"rescind/cmd/node/e2e/internal/site"
 	"rescind/internal/testing/sqltest"
 )
-
-var previousAPI = flag.String("outages.previous", "", "the program of site.API, as the last release builds it")
 
 const (
 	outageLength = time.Minute
@@ -193,6 +190,6 @@ func (f *fleet) expectService(u *users) tally {
 func (f *fleet) expectLogouts(seen tally) {
 	f.T.Helper()
 	if seen.failedLogouts > 0 {
-		f.T.Errorf("%d logouts did not get 200, want none", seen.failedLogouts)
+		f.T.Errorf("%d logouts did not get 200, want none; the first was sent %s", seen.failedLogouts, seen.firstFailure)
 	}
 }

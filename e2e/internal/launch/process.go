@@ -33,14 +33,15 @@ type Process struct {
 	isFrozen atomic.Bool
 }
 
-// Start starts cmd, and does not wait for it. Both outputs of the process go to its log.
+// Start starts cmd, and does not wait for it. Both outputs of the process go to its log, which "go test -artifacts"
+// keeps.
 func Start(t testing.TB, name string, cmd *exec.Cmd) *Process {
 	t.Helper()
-	p := &Process{t: t, name: name, cmd: cmd, logFile: filepath.Join(t.TempDir(), "log")}
-	log, err := os.Create(p.logFile)
+	log, err := os.CreateTemp(t.ArtifactDir(), filepath.Base(name)+".*.log")
 	Must(t, err)
 	defer log.Close()
 
+	p := &Process{t: t, name: name, cmd: cmd, logFile: log.Name()}
 	cmd.Stdout = log
 	cmd.Stderr = log
 	p.running, err = proc.Start(name, cmd)

@@ -19,7 +19,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// Lifetime is the lifetime of the tokens that the site signs.
+// Lifetime is the lifetime of the tokens that the site signs, unless the program demands a shorter one.
 const Lifetime = 24 * time.Hour
 
 // Node is a machine that runs the site's program. Requests to the program start inside the machine, so that no fault

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"rescind/cmd/node/e2e/internal/api"
 	"rescind/cmd/node/e2e/internal/launch"
@@ -33,6 +34,8 @@ type Program struct {
 	// a route for readiness listens only once it is ready.
 	login, check, logout, ready string
 
+	lifetime time.Duration // The program accepts no token that lives longer. The default is Lifetime.
+
 	needsIssuer bool // The program accepts only tokens of Issuer.
 	usesDNS     bool // The program sends its DNS queries to the site's server.
 	follows     bool // The program can only be a follower, and has no settings for gossip.
@@ -48,10 +51,11 @@ var Hello = Program{
 			"ADDR=" + n.Addr(), "JWT_SECRET=" + n.Site.Secret, "TEST_DNS_SERVER=" + net.JoinHostPort(dns.IP, dns.Port),
 		}
 	},
-	login:   "POST /login",
-	check:   "GET /hello",
-	logout:  "POST /logout",
-	usesDNS: true,
+	login:    "POST /login",
+	check:    "GET /hello",
+	logout:   "POST /logout",
+	lifetime: time.Hour,
+	usesDNS:  true,
 }
 
 // buildHello builds the example with package auto, because scenarios give its replicas a store or an admin API.
@@ -62,6 +66,15 @@ func buildHello(t testing.TB) string {
 	// #nosec G703 -- the test has created the directory
 	launch.Must(t, os.WriteFile(withAuto, bytes.ReplaceAll(source, []byte("gossipguard"), []byte("auto")), 0o600))
 	return launch.BuildFiles(t, "hello", withAuto, "../internal/site/testdata/resolver.go")
+}
+
+// PlainHello returns Hello as the README shows it, with package gossipguard.
+func PlainHello() Program {
+	plain := Hello
+	plain.build = func(t testing.TB) string {
+		return launch.BuildFiles(t, "plain-hello", "../../examples/hello/main.go", "../internal/site/testdata/resolver.go")
+	}
+	return plain
 }
 
 // API is an embedded guard that can use a database. It measures its own waits, and states its staleness with each

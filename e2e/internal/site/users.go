@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"net/http"
@@ -42,7 +43,8 @@ func (s *Site) NewToken() *judge.Token { return s.newTokenOf(rand.Text()) }
 
 func (s *Site) newTokenOf(user string) *judge.Token {
 	now := time.Now()
-	claims := jwt.MapClaims{"sub": user, "sid": rand.Text(), "iat": now.Unix(), "exp": now.Add(Lifetime).Unix()}
+	expiry := now.Add(cmp.Or(s.Program.lifetime, Lifetime))
+	claims := jwt.MapClaims{"sub": user, "sid": rand.Text(), "iat": now.Unix(), "exp": expiry.Unix()}
 	if s.Program.needsIssuer {
 		claims["iss"] = Issuer
 	}
