@@ -230,10 +230,15 @@ func (a *application) exhaustPool(w http.ResponseWriter, r *http.Request) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.held) < a.poolSize-spare {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		isLast := len(a.held) == a.poolSize-1
+		patience := time.Minute
+		if isLast {
+			patience = time.Second
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		conn, err := a.db.Conn(ctx)
 		cancel()
-		if isLast := len(a.held) == a.poolSize-1; isLast && errors.Is(err, context.DeadlineExceeded) {
+		if isLast && errors.Is(err, context.DeadlineExceeded) {
 			return
 		}
 		if err != nil {
