@@ -9,8 +9,8 @@ type RevocationObserverKey struct{}
 // have caused that logout, because such a handler still has to answer.
 type RevocationObserver interface{ ObserveRevocation() }
 
-// NoteRevocation notifies the RevocationObserver of ctx, if there is one. Every node's Revoke and Suspend call it before
-// they take effect.
+// NoteRevocation notifies the RevocationObserver of ctx, if there is one. Every node's Revoke and Suspend call it
+// before they take effect.
 func NoteRevocation(ctx context.Context) {
 	if observer, ok := ctx.Value(RevocationObserverKey{}).(RevocationObserver); ok {
 		observer.ObserveRevocation()

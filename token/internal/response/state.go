@@ -59,7 +59,7 @@ func answersLater(w http.ResponseWriter) bool {
 	return isCommitted.Kind() == reflect.Bool && !isCommitted.Bool()
 }
 
-// field follows a path of field names through structs and pointers. It returns the zero Value if there is no such field.
+// field follows a path of field names through structs and pointers. It returns the zero Value if a field is missing.
 func field(v reflect.Value, path ...string) reflect.Value {
 	for _, name := range path {
 		v = reflect.Indirect(v)
