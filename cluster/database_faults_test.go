@@ -204,3 +204,34 @@ func TestASlowReadUndoesNoRollCall(t *testing.T) {
 		}
 	})
 }
+
+func TestAReplicaThatStopsWhileAnotherHangsIsExcused(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		w := newDatabaseWorld(t, 3)
+		w.setOutage(databaseDown)
+		w.freeze(w.replicas[1])
+		w.pass(pastTheLimit)
+		w.stop(w.replicas[2])
+		w.pass(pastTheLimit)
+
+		w.repair(w.replicas[1])
+		w.pass(repairedWithin)
+		wantThroughout(t, time.Minute, rescind.Valid, w.replicas[0].node)
+	})
+}
+
+// After an outage, a new replica registers, and then waits for seconds before it has loaded the list.
+func TestAReplicaThatStillLoadsIsNotCalled(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		w := newDatabaseWorld(t, 2)
+		w.setOutage(databaseDown)
+		loading := w.start("")
+		w.pass(worldStep)
+		w.setOutage(sqlmodel.Faults{})
+		w.pass(2 * time.Second)
+		if registered := len(w.database.Dump().Peers); registered != 3 || loading.node.state.latest() != nil {
+			t.Fatalf("%d replicas are registered, want 3, of which one is loading", registered)
+		}
+		w.wantService(databaseDown)
+	})
+}
