@@ -82,16 +82,25 @@ func (c *Count) seatOfUnreached(in *Input, p, source *Peer) seat {
 	return s
 }
 
-// source returns the peer from which this replica copies the seats, or nil. It is the reached holder with the highest
-// rank, if that exceeds this replica's, so two replicas never keep a member only on each other's word.
+// source returns the peer from which this replica copies the seats, or nil. It outranks this replica, so two replicas
+// never keep a member only on each other's word.
 func (c *Count) source(in *Input) (best *Peer) {
 	for i := range in.Peers {
 		p := &in.Peers[i]
-		if p.Reached && p.Since != 0 && (c.self.Since == 0 || p.outranks(&c.self)) && (best == nil || p.outranks(best)) {
+		isEligible := p.Reached && p.Since != 0 && (c.self.Since == 0 || p.outranks(&c.self))
+		if isEligible && (best == nil || p.isBetterSource(best)) {
 			best = p
 		}
 	}
 	return best
+}
+
+// isBetterSource prefers a member whose echo shows that its heartbeat is recent. After a freeze, old ones arrive too.
+func (p *Peer) isBetterSource(q *Peer) bool {
+	if p.Member && q.Member && p.Hears != q.Hears {
+		return p.Hears
+	}
+	return p.outranks(q)
 }
 
 // outranks puts the confirmed members first, and then the older replicas.

@@ -48,7 +48,7 @@ func newDay(seed uint64) *day {
 	}
 	f.gossip, f.nats, f.reject, f.listsUnready = true, f.rng.IntN(8) == 0, true, true
 	f.loss, f.walls = pick(f, 0, 0, 0.01), map[string]*wall{}
-	f.record = &faultRecord{backAt: map[*replica]time.Duration{}, voidAt: f.now}
+	f.record = &faultRecord{backAt: map[*replica]time.Duration{}, excusedAt: map[*replica]time.Duration{}, voidAt: f.now}
 	if f.fixedSeeds = f.rng.IntN(2) == 0; f.fixedSeeds {
 		for i := range d.size {
 			f.seedList = append(f.seedList, fmt.Sprint("r", i+1))
@@ -141,12 +141,29 @@ func (d *day) recover() error {
 	d.scaleUp(d.size - len(d.replicas))
 	works := func(r *replica) bool { return d.serves(r) && d.confirms(r) }
 	isWell := func() bool { return d.now%checkEvery == 0 && d.hasOneList() && all(d.replicas, works)() }
+	if d.nats && d.record.voidAt != 0 {
+		d.after(survey.Patience, d.forgetTheDead)
+	}
 	if err := d.until(2*survey.Patience+d.dnsLag, isWell); err != nil {
 		return fmt.Errorf("the fleet does not recover: %w", err)
 	}
+	clear(d.actions)
+	d.busyUntil = d.now
 	err := d.wait(memberAfter)
 	d.record.resume(d.fleet)
 	return err
+}
+
+// forgetTheDead does what an operator must do if replicas have inherited members that they have never met. With NATS,
+// those members may be running in a region that no seed lists.
+func (d *day) forgetTheDead() {
+	for _, r := range d.replicas {
+		for _, dead := range d.hosts {
+			if _, hasAddress := r.roster[dead]; dead.core == nil && !hasAddress {
+				_ = r.core.Remove(d.now, dead.origin.String()) // r may not know that replica.
+			}
+		}
+	}
 }
 
 func (d *day) injectFault() {
@@ -206,6 +223,9 @@ func (d *day) injectLoss() {
 
 // raise puts the replicas' addresses behind a wall for the given time.
 func (d *day) raise(w wall, length time.Duration, replicas ...*replica) {
+	if len(d.walls) == 0 {
+		d.record.walledAt = d.now
+	}
 	for _, r := range replicas {
 		d.note("%s is behind the wall %+v until %v", r.address, w, d.now+length)
 		d.walls[r.address] = &w

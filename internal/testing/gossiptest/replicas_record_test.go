@@ -23,8 +23,9 @@ const (
 // faultRecord judges every answer by the two rules of docs/library/guarantees.md. It knows only from the injected faults
 // when the rule of availability applies.
 type faultRecord struct {
-	lossAt time.Duration              // the time of the latest loss, or 0
-	backAt map[*replica]time.Duration // when each replica that a loss has hit must serve again
+	lossAt   time.Duration              // the time of the latest loss, or 0
+	walledAt time.Duration              // when the first of the present walls was raised
+	backAt   map[*replica]time.Duration // when each replica that a loss has hit must serve again
 
 	// voidAt is when the faults exceeded the rule of availability, or 0. The replicas that were ready by then may refuse
 	// from refusesFrom on.
@@ -32,6 +33,9 @@ type faultRecord struct {
 
 	login   rescind.Millis // the time of issue of a good token
 	logouts []confirmedLogout
+
+	// excusedAt is when a stated limit last let each replica miss logouts.
+	excusedAt map[*replica]time.Duration
 
 	judged int // how many good requests had to be served
 }
@@ -88,7 +92,7 @@ func (rec *faultRecord) void(f *fleet) {
 // resume makes the rule of availability apply again. The faults may have ended the list, so the users log in again.
 func (rec *faultRecord) resume(f *fleet) {
 	f.note("the rule of availability applies")
-	rec.voidAt, rec.lossAt, rec.login = 0, 0, dawn.Add(f.now)
+	rec.voidAt, rec.login = 0, dawn.Add(f.now)
 }
 
 func (rec *faultRecord) mustServe(f *fleet, r *replica) bool {
@@ -122,14 +126,33 @@ func (rec *faultRecord) check(f *fleet) error {
 	return nil
 }
 
-// checkLogouts excuses a provisional list, which is a stated limit.
 func (rec *faultRecord) checkLogouts(f *fleet, r *replica) error {
+	if isProvisional(r) || f.hidesHoldersFromMost() {
+		rec.excusedAt[r] = f.now
+	}
 	for _, l := range rec.logouts {
-		if f.now-l.at > maxStaleness && !r.holds(l.logout) && f.verdict(r, l.issuedAt) == rescind.Valid && !isProvisional(r) {
+		isDue := f.now-max(l.at, rec.excusedAt[r]) > maxStaleness
+		if isDue && !r.holds(l.logout) && f.verdict(r, l.issuedAt) == rescind.Valid {
 			return fmt.Errorf("%w at %s; %s confirmed it at %v", errLogoutPasses, r.name, l.by.name, l.at)
 		}
 	}
 	return nil
+}
+
+// hidesHoldersFromMost reports whether a wall separates all older replicas from a greater number of new ones. Those
+// then start a second list, which is a stated limit.
+func (f *fleet) hidesHoldersFromMost() bool {
+	return slices.ContainsFunc(f.replicas, func(r *replica) bool {
+		var together, apart int
+		for _, q := range f.replicas {
+			if f.wallBetween(r.address, q.address) != nil {
+				apart++
+			} else if together++; q.readyAt != 0 && q.readyAt <= f.record.walledAt {
+				return false
+			}
+		}
+		return apart > 0 && together > apart
+	})
 }
 
 // dropLostLogouts drops the logouts whose holders have all died in faults beyond the rule, which is a stated limit.

@@ -1,0 +1,180 @@
+package gossiptest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind/internal/protocol/survey"
+)
+
+// script is a day whose faults a test chooses. The fault record judges every answer.
+type script struct {
+	*day
+	t *testing.T
+}
+
+// newScript starts n replicas one after another, so that the first is the oldest. They have fixed seeds.
+func newScript(t *testing.T, n int) (s script, replicas []*replica) {
+	t.Parallel()
+	s = script{newDay(0), t}
+	s.size, s.nats, s.loss, s.dnsLag, s.fixedSeeds, s.seedList = n, false, 0, 0, false, nil
+	for range n {
+		s.start().startedAt = -forGood
+		s.must(s.until(10*time.Second, s.hasOneList))
+		s.seedList = append(s.seedList, s.replicas[len(s.replicas)-1].address)
+	}
+	s.fixedSeeds = true
+	s.must(s.recover())
+	return s, slices.Clone(s.replicas)
+}
+
+func (s script) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.noteDecisions()
+		s.t.Fatalf("at %v: %v\n%s", s.now, err, strings.Join(s.oracle.history, "\n"))
+	}
+}
+
+// pause lets time pass. The replicas that no loss has hit must serve, whatever the rule of availability excuses.
+func (s script) pause(d time.Duration) {
+	s.t.Helper()
+	s.record.voidAt = 0
+	s.must(s.wait(d))
+}
+
+func (s script) loseMachine(r *replica) {
+	s.record.lose(s.fleet, []*replica{r}, forGood)
+	s.vanish(r, forGood)
+}
+
+func (s script) wallIn(w wall, r ...*replica) {
+	s.record.lose(s.fleet, r, time.Minute)
+	s.raise(w, time.Minute, r...)
+}
+
+var rejecting = wall{stopsIn: true, stopsOut: true, response: survey.Refused}
+
+func TestAWallStopsOnlyTheReplicaBehindIt(t *testing.T) {
+	for name, w := range map[string]wall{"rejects": rejecting, "deaf": {stopsIn: true}, "mute": {stopsOut: true}} {
+		t.Run(name, func(t *testing.T) {
+			s, r := newScript(t, 3)
+			s.wallIn(w, r[0])
+			s.pause(11 * time.Second)
+			if s.serves(r[0]) {
+				t.Error("the replica behind the wall serves")
+			}
+			s.replace(s.stop, r[1])
+			s.pause(30 * time.Second)
+			s.must(s.recover())
+		})
+	}
+}
+
+func TestACleanStopAfterALossCostsNothing(t *testing.T) {
+	for _, gap := range []time.Duration{0, 500 * time.Millisecond, 2 * time.Second, 6 * time.Second, 15 * time.Second} {
+		t.Run(fmt.Sprint(gap), func(t *testing.T) {
+			s, r := newScript(t, 3)
+			s.loseMachine(r[0])
+			s.pause(gap + fleetTick)
+			s.stop(r[1])
+			s.after(3*time.Second, func() { s.succeed(r[1]) })
+			s.pause(30 * time.Second)
+			if !all(s.replicas, s.confirms)() {
+				t.Error("the replicas confirm no logout")
+			}
+		})
+	}
+}
+
+func TestAForgottenMemberMakesNoSecondMajority(t *testing.T) {
+	for _, early := range []time.Duration{100 * time.Millisecond, 600 * time.Millisecond, 3 * time.Second} {
+		t.Run(fmt.Sprint(early), func(t *testing.T) {
+			s, r := newScript(t, 3)
+			s.record.lose(s.fleet, r[2:], 38*time.Second)
+			r[2].thawsAt = s.now + 38*time.Second
+			s.pause(38*time.Second - early)
+			s.wallIn(rejecting, r[0])
+			s.must(s.wait(30 * time.Second))
+			if s.serves(r[1]) || s.serves(r[2]) {
+				t.Error("the side without the oldest member serves")
+			}
+			s.must(s.recover())
+		})
+	}
+}
+
+// The two remaining members notice the partition at different times, so only one of them forgets the third.
+func TestAMemberThatOnlyOneSideHasForgottenHelpsNeither(t *testing.T) {
+	for gap := 10 * time.Second; gap < 12*time.Second; gap += 250 * time.Millisecond {
+		t.Run(fmt.Sprint(gap), func(t *testing.T) {
+			s, r := newScript(t, 3)
+			s.record.lose(s.fleet, r[2:], 20*time.Second)
+			r[2].thawsAt = s.now + 20*time.Second
+			s.pause(gap)
+			s.wallIn(wall{stopsIn: true}, r[0])
+			s.must(s.wait(40 * time.Second))
+		})
+	}
+}
+
+func TestARolloutWithKillsBehindCachedDNSCostsNothing(t *testing.T) {
+	s, _ := newScript(t, 3)
+	s.fixedSeeds, s.seedList = false, nil
+	s.pause(30 * time.Second)
+	s.dnsLag = 30 * time.Second
+	for _, r := range s.replicas {
+		s.crash(r)
+		s.start()
+		s.pause(6 * time.Second)
+	}
+	s.pause(40 * time.Second)
+	if !all(s.replicas, s.confirms)() {
+		t.Error("a successor confirms no logout")
+	}
+}
+
+func TestLosingTheMajorityKeepsWhatAReplicaKnew(t *testing.T) {
+	s, r := newScript(t, 3)
+	s.loseMachine(r[0])
+	s.pause(9 * time.Second)
+	s.loseMachine(r[1])
+	s.pause(9 * time.Second)
+}
+
+func TestCrashesCostNothingAlthoughTheSeedsListTheDead(t *testing.T) {
+	for name, tc := range map[string]struct{ replicas, from, to int }{
+		"the older of two": {2, 0, 1}, "two of three": {3, 0, 2}, "the newest three of five": {5, 2, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, replicas := newScript(t, tc.replicas)
+			for _, r := range replicas[tc.from:tc.to] {
+				s.crash(r)
+			}
+			s.pause(30 * time.Second)
+			if !all(s.replicas, s.confirms)() {
+				t.Error("the survivors confirm no logout")
+			}
+		})
+	}
+}
+
+// The new replica knows the majority only from a source that then dies, so it has no address for those members.
+func TestRefusalsDoNotShowThatInheritedMembersAreGone(t *testing.T) {
+	s, r := newScript(t, 3)
+	s.seedList = append(s.seedList, "new")
+	s.wallIn(rejecting, r[0])
+	s.walls["new"] = s.walls[r[0].address]
+	s.pause(15 * time.Second)
+	added := s.startAt("new")
+	s.pause(3 * time.Second)
+	clear(added.roster)
+	s.kill(r[0])
+	s.pause(30 * time.Second)
+	if s.serves(added) {
+		t.Error("the new replica serves")
+	}
+}
