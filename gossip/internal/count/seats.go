@@ -33,7 +33,7 @@ func (c *Count) IsMember(o Origin) bool { return c.seats[o] == member }
 // updateSeats takes a confirmed peer's own word for its seat, and the word of the source for the other peers.
 func (c *Count) updateSeats(in *Input) {
 	source := c.source(in)
-	if source != nil && source.isConfirmedReplica() && !c.self.Member {
+	if c.follows(source) {
 		c.isSeated = c.isSeated && source.CountsUs
 	}
 	known := 0
@@ -53,10 +53,14 @@ func (c *Count) updateSeats(in *Input) {
 
 // seatOf returns the next seat of p. source may be nil.
 func (c *Count) seatOf(in *Input, p, source *Peer) seat {
-	if !p.Reached {
-		return c.seatOfUnreached(in, p, source)
+	var isCounted, isReachedBySource bool
+	if source != nil {
+		isCounted, isReachedBySource = in.Report(source.Origin, p.Origin)
 	}
-	isDisowned := source != nil && source.isConfirmedReplica() && !c.self.Member && !in.Counts(source.Origin, p.Origin)
+	if !p.Reached {
+		return c.seatOfUnreached(p, source, isCounted, isReachedBySource)
+	}
+	isDisowned := c.follows(source) && !isCounted
 	switch s := c.seats[p.Origin]; {
 	case p.Member && (p.Hears || !c.self.Member):
 		return member
@@ -69,17 +73,24 @@ func (c *Count) seatOf(in *Input, p, source *Peer) seat {
 	}
 }
 
-func (c *Count) seatOfUnreached(in *Input, p, source *Peer) seat {
+func (c *Count) seatOfUnreached(p, source *Peer, isCounted, isReachedBySource bool) seat {
 	s := c.seats[p.Origin]
 	switch {
 	case source == nil, p.Met && !source.isConfirmedReplica():
 		return s
-	case !in.Counts(source.Origin, p.Origin):
+	case !isCounted && isReachedBySource: // p may be a candidate there.
+		return s
+	case !isCounted:
 		return noSeat
 	case s == noSeat && !c.self.Member && (!c.isSeated || source.isConfirmedReplica()):
 		return member
 	}
 	return s
+}
+
+// follows reports whether the source knows better than this replica who is a member. source may be nil.
+func (c *Count) follows(source *Peer) bool {
+	return source != nil && source.isConfirmedReplica() && !c.self.Member
 }
 
 // source returns the peer from which this replica copies the seats, or nil. It outranks this replica, so two replicas

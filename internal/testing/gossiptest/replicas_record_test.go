@@ -127,7 +127,7 @@ func (rec *faultRecord) check(f *fleet) error {
 }
 
 func (rec *faultRecord) checkLogouts(f *fleet, r *replica) error {
-	if isProvisional(r) || f.hidesHoldersFromMost() {
+	if isProvisional(r) || f.hidesHoldersFromMost() || rec.voidAt != 0 && f.isUnlisted(r) {
 		rec.excusedAt[r] = f.now
 	}
 	for _, l := range rec.logouts {
@@ -155,11 +155,14 @@ func (f *fleet) hidesHoldersFromMost() bool {
 	})
 }
 
-// dropLostLogouts drops the logouts whose holders have all died in faults beyond the rule, which is a stated limit.
+// dropLostLogouts drops the logouts whose holders have all died or been taken out of DNS, in faults beyond the rule of
+// availability. That is a stated limit.
 func (rec *faultRecord) dropLostLogouts(f *fleet) {
 	if rec.voidAt != 0 {
 		rec.logouts = slices.DeleteFunc(rec.logouts, func(l confirmedLogout) bool {
-			return !slices.ContainsFunc(f.replicas, func(r *replica) bool { return r.readyAt != 0 && r.holds(l.logout) })
+			return !slices.ContainsFunc(f.replicas, func(r *replica) bool {
+				return r.readyAt != 0 && !f.isUnlisted(r) && r.holds(l.logout)
+			})
 		})
 	}
 }
