@@ -241,6 +241,10 @@ func (d *day) raise(w wall, length time.Duration, replicas ...*replica) {
 // crash kills a process. A container's address soon drops packets, while a machine's goes on refusing.
 func (d *day) crash(r *replica) {
 	d.record.end(d.fleet, r, nextLossAfter)
+	meetsOnlyOnNATS := func(q *replica) bool { return d.nats && q.mesh != r.mesh && q.readyAt != 0 }
+	if slices.ContainsFunc(d.replicas, meetsOnlyOnNATS) { // Without a connection, a crash looks like a loss.
+		d.record.lose(d.fleet, []*replica{r}, 0)
+	}
 	if !d.fixedSeeds {
 		r.afterStop = pick(d.fleet, survey.Refused, survey.TimedOut)
 	}
