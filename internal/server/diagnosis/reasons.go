@@ -267,7 +267,8 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		when:     "This replica has found no peer that holds a list, and cannot prove that there is none.",
 		meaning:  "A replica that this node cannot reach may hold logouts, so this node starts no list of its own.",
 		do: "Repair what the reason names: DNS for gossip.join, the connection to nats.url, or a firewall that drops " +
-			"gossip. The node then joins the other replicas or starts a list by itself.",
+			"or rejects gossip. Replicas must run at half of the seeds' addresses. The node then joins the others, " +
+			"or starts a list by itself.",
 	},
 	cluster.ReasonProvisional: {
 		severity: Critical,
