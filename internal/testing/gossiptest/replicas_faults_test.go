@@ -135,7 +135,8 @@ func (d *day) startFleet() error {
 
 // recover lets all faults end, and the platform restore the replicas. All of them must then serve.
 func (d *day) recover() error {
-	if err := d.until(forGood, func() bool { return d.now >= d.busyUntil }); err != nil {
+	stays := func(r *replica) bool { return r.stopBy == 0 }
+	if err := d.until(forGood, func() bool { return d.now >= d.busyUntil && all(d.replicas, stays)() }); err != nil {
 		return err
 	}
 	d.scaleUp(d.size - len(d.replicas))
