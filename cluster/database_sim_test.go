@@ -101,7 +101,7 @@ func (s databaseScript) launch(address string) {
 }
 
 func (s databaseScript) someFirewall() firewall {
-	f := pick(s.random, firewall{zone: 1}, firewall{zone: 2}, firewall{isDeaf: true}, firewall{isMute: true})
+	f := pick(s.random, firewall{zone: 1}, firewall{zone: 2}, firewall{dropsIn: true}, firewall{dropsOut: true})
 	f.rejects = s.random.IntN(2) == 0
 	return f
 }

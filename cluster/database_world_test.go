@@ -65,12 +65,6 @@ type worldReplica struct {
 	isStarved bool   // The full pool has got the replica's own connection, because that has failed.
 }
 
-// firewall is what is wrong with a replica's gossip. The fields are those of virtualPort.
-type firewall struct {
-	zone                    int
-	isDeaf, isMute, rejects bool
-}
-
 // newDatabaseWorld starts count replicas, and returns when they are ready.
 func newDatabaseWorld(t *testing.T, count int) *databaseWorld {
 	w := &databaseWorld{t: t, began: time.Now()}
@@ -219,7 +213,7 @@ func (w *databaseWorld) setFirewall(r *worldReplica, f firewall) {
 	w.note("%s's gossip has the faults %+v", r.name, f)
 	r.firewall = f
 	g := virtualGossipOf(r.node)
-	withVirtualNet(func() { g.zone, g.isDeaf, g.isMute, g.rejects = f.zone, f.isDeaf, f.isMute, f.rejects })
+	withVirtualNet(func() { g.firewall = f })
 	w.oracle.observe()
 }
 

@@ -87,11 +87,17 @@ type virtualPort struct {
 	status  delivery.Status // Only the counters are kept here.
 	isCut   bool            // Every message to or from the port is lost; see cutOff.
 	isDeaf  bool            // Every message to the port is lost.
-	isMute  bool            // Every message from the port is lost.
-	zone    int             // Messages between different zones are lost.
-	rejects bool            // A connection that a fault of this port prevents is refused, as by some firewalls.
 	latency time.Duration   // A message to the port takes this long.
 	loses   func() bool     // This function decides whether a message to the port is lost, unless it is nil.
+
+	firewall firewall
+}
+
+// firewall is a fault that also prevents connections. The zero value lets everything pass.
+type firewall struct {
+	zone              int // Nothing passes between different zones.
+	dropsIn, dropsOut bool
+	rejects           bool // A connection fails at once, and does not time out.
 }
 
 type virtualMessage struct {
@@ -121,14 +127,15 @@ func (p *virtualPort) deliver() {
 }
 
 func (p *virtualPort) reaches(to *virtualPort) bool {
-	return !p.isCut && !p.isMute && !to.isCut && !to.isDeaf && p.zone == to.zone
+	isFiltered := p.firewall.dropsOut || to.firewall.dropsIn || p.firewall.zone != to.firewall.zone
+	return !p.isCut && !to.isCut && !isFiltered
 }
 
 // sendTo loses the message if a port has a fault, or the receiver's queue is full. The caller holds the mutex.
 func (p *virtualPort) sendTo(to *virtualPort, via string, msg []byte) {
 	p.status.Sent++
 	p.status.SentBytes += uint64(len(msg))
-	if !p.reaches(to) {
+	if !p.reaches(to) || to.isDeaf {
 		return
 	}
 	if to.loses != nil && to.loses() {
@@ -229,7 +236,7 @@ func (g *virtualGossip) Contact(ctx context.Context, address string) error {
 	switch {
 	case other == g || g.ctx.Err() != nil:
 		return nil
-	case other == nil, !isOpen && (g.rejects || other.rejects):
+	case other == nil, !isOpen && (g.firewall.rejects || other.firewall.rejects):
 		return errRefused
 	case !isOpen:
 		return context.DeadlineExceeded
