@@ -41,13 +41,15 @@ func startReplicas(t *testing.T, m mode, count int) *replicas {
 	return newFleet(t, m, count).startByAge()
 }
 
-// startByAge starts each node when the one before it listens, because the oldest member's side wins a tie.
+// startByAge makes the first node the oldest, because the oldest member's side wins a tie. The ages of replicas that
+// start a list together are random, so the other nodes then restart in turn.
 func (f *fleet) startByAge() *replicas {
-	for _, n := range f.nodes {
-		n.Start()
-		f.Await(n.Name+" listens for gossip", func() bool { return n.Listens(n.GossipAddr()) })
+	f.Run(f.nodes...)
+	for _, n := range f.nodes[1:] {
+		f.ProveOneList(f.nodes...)
+		n.Stop()
+		f.Run(n)
 	}
-	f.AwaitServing(f.nodes...)
 	f.ProveOneList(f.nodes...)
 
 	r := &replicas{fleet: f, users: f.newUsers(f.nodes...)}
