@@ -131,7 +131,7 @@ type roster struct {
 
 	// watches holds the state of each process's watch, by memberlist name. A watch outlives the entry of a member that
 	// dies and returns.
-	watches map[string]watchState
+	watches map[string]watch
 
 	reach atomic.Pointer[[]*member] // an immutable list of live members, newest first, one for each address
 }
@@ -237,7 +237,7 @@ func (r *roster) prune(now time.Time) {
 			delete(r.goodbyes, name)
 		}
 	}
-	maps.DeleteFunc(r.watches, func(name string, _ watchState) bool { return r.all[name] == nil })
+	maps.DeleteFunc(r.watches, func(name string, _ watch) bool { return r.all[name] == nil })
 }
 
 // publish rebuilds the list of live members that roster.reachable returns. A node that restarts at the same address has
@@ -313,7 +313,7 @@ func (r *roster) leave() (known []*member) {
 }
 
 func newRoster() *roster {
-	r := &roster{all: map[string]*member{}, goodbyes: map[string]time.Time{}, watches: map[string]watchState{}}
+	r := &roster{all: map[string]*member{}, goodbyes: map[string]time.Time{}, watches: map[string]watch{}}
 	r.reach.Store(new([]*member))
 	return r
 }

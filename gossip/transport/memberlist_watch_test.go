@@ -2,6 +2,7 @@ package transport
 
 import (
 	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -43,7 +44,7 @@ func TestAWatchShowsACrash(t *testing.T) {
 func TestARefusalSufficesOnlyOnTheOwnMachineOrWithoutAWatch(t *testing.T) {
 	t.Parallel()
 	m := startGossip(t, 1, nil)
-	for state, want := range map[watchState]bool{unwatched: false, watched: false, unwatchable: true} {
+	for state, want := range map[watchResult]bool{nothingShown: false, unwatchable: true} {
 		node := listed("far", 2, 7946)
 		node.Addr = net.IPv4(192, 0, 2, 1) // Nothing is sent there, because the entry is in a roster of its own.
 		far := &Memberlist{roster: newRoster()}
@@ -51,7 +52,7 @@ func TestARefusalSufficesOnlyOnTheOwnMachineOrWithoutAWatch(t *testing.T) {
 		if _, _, err := far.roster.join(node, time.Now()); err != nil {
 			t.Fatal(err)
 		}
-		far.roster.setWatch(far.roster.find(2), state)
+		far.roster.changeWatch(far.roster.find(2), func(w *watch) { w.shown = state })
 
 		if got := far.hasProcessEnded(node.Address(), survey.Refused); got != want {
 			t.Errorf("in the state %d, a refusal shows a crash: %v", state, got)
@@ -71,13 +72,14 @@ func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
 	for name, tc := range map[string]struct {
 		answer                  pathMessage
 		resets, keepsItsAddress bool
-		want                    watchState
+		before, want            watchResult
 	}{
-		"a crash":                   {answer: pathMessage{Node: 2, Stays: true}, want: processEnded},
-		"a firewall that resets":    {answer: pathMessage{Node: 2, Stays: true}, resets: true, want: unwatched},
-		"a proxy's idle timeout":    {answer: pathMessage{Node: 2, Stays: true}, keepsItsAddress: true, want: unwatched},
-		"another node's crash":      {answer: pathMessage{Node: 3, Stays: true}, want: unwatched},
-		"a release without watches": {answer: pathMessage{Node: 2}, want: unwatchable},
+		"a crash":                    {answer: pathMessage{Node: 2, Stays: true}, want: processEnded},
+		"a firewall that resets":     {answer: pathMessage{Node: 2, Stays: true}, resets: true},
+		"a proxy's idle timeout":     {answer: pathMessage{Node: 2, Stays: true}, keepsItsAddress: true},
+		"a proxy that has restarted": {answer: pathMessage{Node: 2, Stays: true}, before: processEnded, resets: true},
+		"another node's crash":       {answer: pathMessage{Node: 3, Stays: true}},
+		"a release without watches":  {answer: pathMessage{Node: 2}, want: unwatchable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -87,10 +89,11 @@ func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer listener.Close()
-			peer := &member{}
+			peer := &member{node: listed("peer", 2, 0)}
 			peer.peer.Node, peer.peer.Address = 2, listener.Addr().String()
-			result := make(chan watchState)
-			go func() { result <- m.watch(t.Context(), peer) }()
+			m.roster.changeWatch(peer, func(w *watch) { w.shown = tc.before })
+			var watching sync.WaitGroup
+			watching.Go(func() { m.watch(t.Context(), peer) })
 
 			conn, err := listener.Accept()
 			if err != nil {
@@ -108,9 +111,12 @@ func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
 			}
 			conn.Close()
 
-			if got := <-result; got != tc.want {
-				t.Errorf("the watch ends in the state %d, want %d", got, tc.want)
-			}
+			watching.Wait()
+			m.roster.changeWatch(peer, func(w *watch) {
+				if w.shown != tc.want {
+					t.Errorf("the watch shows %d, want %d", w.shown, tc.want)
+				}
+			})
 		})
 	}
 }

@@ -62,8 +62,10 @@ func (c *Count) seatOf(in *Input, p, source *Peer) seat {
 	}
 	isDisowned := c.follows(source) && !isCounted
 	switch s := c.seats[p.Origin]; {
-	case p.Member && (p.Hears || !c.self.Member):
+	case p.Member && p.Hears:
 		return member
+	case s == noSeat && p.Member && !c.self.Member: // Without an echo, the heartbeat may date from before a freeze.
+		return candidate
 	case s == member && isDisowned:
 		return candidate
 	case s == noSeat && c.self.Member && p.Hears && p.Since != 0: // This replica's echo may admit p.

@@ -91,11 +91,11 @@ func TestACleanStopAfterALossCostsNothing(t *testing.T) {
 }
 
 func TestAForgottenMemberMakesNoSecondMajority(t *testing.T) {
-	for _, early := range []time.Duration{100 * time.Millisecond, 600 * time.Millisecond, 3 * time.Second} {
+	for early := 100 * time.Millisecond; early < 3*time.Second; early += 200 * time.Millisecond {
 		t.Run(fmt.Sprint(early), func(t *testing.T) {
 			s, r := newScript(t, 3)
 			s.record.lose(s.fleet, r[2:], 38*time.Second)
-			r[2].thawsAt = s.now + 38*time.Second
+			r[2].freezeUntil = s.now + 38*time.Second
 			s.pause(38*time.Second - early)
 			s.wallIn(rejecting, r[0])
 			s.must(s.wait(30 * time.Second))

@@ -207,7 +207,7 @@ func (d *day) injectLoss() {
 	case 2:
 		for _, r := range victims {
 			d.note("%s is frozen until %v", r.name, d.endsAt)
-			r.thawsAt = max(r.thawsAt, d.endsAt)
+			r.freezeUntil = d.endsAt
 		}
 		d.after(length, func() {})
 	case 3:
