@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/gossip"
 	"rescind/internal/protocol/survey"
 )
 
@@ -104,6 +105,29 @@ func TestAForgottenMemberMakesNoSecondMajority(t *testing.T) {
 			}
 			s.must(s.recover())
 		})
+	}
+}
+
+// The oldest member answers the returning one, and is cut off before it learns that its answer has arrived.
+func TestAnEchoAloneAdmitsNoForgottenMember(t *testing.T) {
+	s, r := newScript(t, 3)
+	s.record.lose(s.fleet, r[2:], 20*time.Second)
+	r[2].thawsAt = s.now + 38*time.Second
+	s.pause(38*time.Second - fleetTick)
+	hasIntroducedItself := false
+	s.drops = func(to *replica, m gossip.Message) bool {
+		if _, isHeartbeat := m.Body.(*gossip.Heartbeat); !isHeartbeat || to != r[0] || m.From != r[2].origin {
+			return false
+		}
+		defer func() { hasIntroducedItself = true }()
+		return hasIntroducedItself
+	}
+	s.record.backAt[r[2]] = forGood
+	s.pause(gossip.HeartbeatEvery + 50*time.Millisecond)
+	s.wallIn(rejecting, r[0])
+	s.must(s.wait(30 * time.Second))
+	if s.serves(r[0]) && s.serves(r[1]) {
+		t.Error("both sides serve")
 	}
 }
 

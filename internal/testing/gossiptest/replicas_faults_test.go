@@ -109,7 +109,7 @@ func (d *day) run() error {
 
 // gap returns the time until the next fault. It favours the edges of the rule, and the end of the last fault.
 func (d *day) gap() time.Duration {
-	toEnd := max(0, d.endsAt-d.now-d.upTo(2*time.Second))
+	toEnd := max(0, d.endsAt-d.now+500*time.Millisecond-d.upTo(2*time.Second))
 	return pick(d.fleet, d.upTo(2*time.Second), d.upTo(nextLossAfter), nextStopAfter, nextLossAfter+d.upTo(3*time.Second),
 		nextLossAfter, toEnd)
 }
