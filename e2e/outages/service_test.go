@@ -141,11 +141,13 @@ func TestAllKilled(t *testing.T) {
 			f.start().finish()
 
 			f.Kill(f.nodes...)
-			if m == memory {
-				site.Release(f.Good()...)
-			}
 			if !m.hasDisks {
 				f.nodes = f.AddNodes(3)
+			}
+			if m == memory {
+				site.Release(f.Good()...)
+				// The old addresses refuse, as a firewall would. As half of the seeds, they would keep the list provisional.
+				f.Env = append(f.Env, site.Seeds(site.GossipPort, f.nodes...))
 			}
 			u := f.newUsers(f.Run(f.nodes...)...)
 			f.Observe(freezeLength) // The new nodes outlive the registrations of the old ones.
