@@ -90,6 +90,21 @@ func TestAKilledReplicaIsCalledUntilItsRegistrationExpires(t *testing.T) {
 	})
 }
 
+// The replica has lacked the database for so long that its registration has expired.
+func TestAnUnregisteredReplicaWithASuccessorIsNotCalled(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		w := newDatabaseWorld(t, 2)
+		crashed := w.replicas[1]
+		w.kill(crashed)
+		w.database.Change(func(tables *sqlmodel.Tables) {
+			delete(tables.Peers, int64(crashed.node.backend.Identity().Origin))
+		})
+		w.awaitReady(w.start(crashed.address))
+		w.pass(2 * time.Second)
+		w.wantService(databaseDown)
+	})
+}
+
 // Containers on the default bridges of two hosts have the same address, and do not reach each other.
 func TestAReplicaThatRunsAtTheSameAddressIsCalled(t *testing.T) {
 	t.Parallel()

@@ -145,6 +145,19 @@ func TestAMemberThatOnlyOneSideHasForgottenHelpsNeither(t *testing.T) {
 	}
 }
 
+// The older half wins the tie, and then shrinks. The other half hears the goodbye, and must not take over.
+func TestAGoodbyeFromTheMajorityHelpsNoMinority(t *testing.T) {
+	s, r := newScript(t, 4)
+	s.wallIn(wall{stopsIn: true}, r[0], r[1])
+	s.must(s.wait(6 * time.Second))
+	s.stop(r[1])
+	end := s.now + 3*time.Second
+	s.must(s.until(forGood, func() bool { return s.now >= end || s.confirms(r[2]) }))
+	if s.confirms(r[2]) {
+		t.Error("the younger half confirms logouts")
+	}
+}
+
 func TestARolloutWithKillsBehindCachedDNSCostsNothing(t *testing.T) {
 	s, _ := newScript(t, 3)
 	s.fixedSeeds, s.seedList = false, nil
