@@ -1,12 +1,11 @@
 package token
 
 import (
+	"encoding/json/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/testing/fixtures"
 	"rescind/token/jwe"

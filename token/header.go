@@ -2,12 +2,11 @@ package token
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind/internal/tokens/preset"
 	"rescind/token/internal/names"

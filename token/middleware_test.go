@@ -1,14 +1,13 @@
 package token
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind"
 	"rescind/internal/base/problem"

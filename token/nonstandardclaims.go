@@ -5,11 +5,10 @@ package token
 // lookupnames.go applies the settings that name the session, subject and client.
 
 import (
+	"encoding/json/jsontext"
 	"slices"
 	"strconv"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
 	"rescind/token/internal/strict"

@@ -1,11 +1,10 @@
 package token
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Requirement lists what a route requires of an otherwise valid token. The zero value requires nothing.

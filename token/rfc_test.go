@@ -2,14 +2,13 @@ package token
 
 import (
 	_ "embed"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind/token/internal/strict"
 	"rescind/token/jwe"

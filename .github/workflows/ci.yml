@@ -21,7 +21,7 @@ jobs:
   checks:
     runs-on: ubuntu-24.04
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --privileged
     env:
       CI_NO_CONTAINERS: "1"

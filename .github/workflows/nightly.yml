@@ -60,7 +60,7 @@ jobs:
         run: |
           # shellcheck disable=SC2016 # The container's shell expands the variable.
           docker run --rm --init --privileged -e GROUP -e CI_NO_SKIPS -v "$PWD:/src" -w /src \
-            -v "$(command -v micromamba):/usr/local/bin/micromamba:ro" golang:1.26-bookworm \
+            -v "$(command -v micromamba):/usr/local/bin/micromamba:ro" golang:1.27-bookworm \
             sh -c 'git config --global --add safe.directory /src && .ci/nightly --group "$GROUP"'
 
       # Groups that start containers themselves run directly on the runner.

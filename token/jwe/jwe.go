@@ -10,13 +10,13 @@
 package jwe
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/go-jose/go-jose/v4"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind/internal/base/problem"
 	"rescind/internal/base/secret"

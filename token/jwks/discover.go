@@ -2,13 +2,12 @@ package jwks
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/network/netpolicy"
 )

@@ -4,11 +4,10 @@ import (
 	"crypto"
 	"crypto/ecdh"
 	"crypto/x509"
+	"encoding/json/v2"
 	"encoding/pem"
 	"errors"
 	"fmt"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/base/userfile"
 )

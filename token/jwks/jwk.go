@@ -5,13 +5,13 @@ import (
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rsa"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"math/big"
 	"slices"
 
 	"github.com/go-jose/go-jose/v4"
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/base/secret"
 	"rescind/token/internal/strict"

@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"unicode"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind/internal/protocol/keys"
 )

@@ -3,10 +3,9 @@ package signing
 import (
 	"bytes"
 	"crypto"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind"
 	"rescind/internal/base/userfile"

@@ -2,6 +2,7 @@ package problem
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"go/ast"
@@ -14,8 +15,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind"
 )

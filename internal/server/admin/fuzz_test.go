@@ -1,11 +1,10 @@
 package admin_test
 
 import (
+	"encoding/json/v2"
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/server/admin"
 	"rescind/internal/testing/apitest"

@@ -21,7 +21,7 @@ const (
 
 // suspensionRequest is the body of a request to SuspendPath.
 type suspensionRequest struct {
-	reinstatementRequest `json:",inline"`
+	reinstatementRequest
 
 	Until wire.Instant `json:"until"`
 }

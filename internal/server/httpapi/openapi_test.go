@@ -1,12 +1,11 @@
 package httpapi_test
 
 import (
+	"encoding/json/v2"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"

@@ -2,14 +2,13 @@ package httpapi_test
 
 import (
 	"bufio"
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"net/netip"
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"

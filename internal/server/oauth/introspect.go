@@ -1,14 +1,13 @@
 package oauth
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
 	"rescind/internal/base/problem"

@@ -1,11 +1,10 @@
 package provider_test
 
 import (
+	"encoding/json/v2"
 	"testing"
 	"time"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind"
 	"rescind/internal/server/httpapi"

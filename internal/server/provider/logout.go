@@ -3,9 +3,8 @@ package provider
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
 	"rescind/internal/base/problem"

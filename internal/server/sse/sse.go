@@ -7,12 +7,11 @@
 package sse
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 const (

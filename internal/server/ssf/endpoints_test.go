@@ -2,14 +2,13 @@ package ssf_test
 
 import (
 	"bufio"
+	"encoding/json/v2"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/base/problem"
 	"rescind/internal/server/httpapi"

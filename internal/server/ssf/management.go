@@ -3,11 +3,10 @@ package ssf
 import (
 	"cmp"
 	"crypto/subtle"
+	"encoding/json/v2"
 	"errors"
 	"net/http"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind"
 	"rescind/internal/base/problem"

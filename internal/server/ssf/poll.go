@@ -3,6 +3,7 @@ package ssf
 import (
 	"bytes"
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,8 +14,6 @@ import (
 	"time"
 
 	"rescind/internal/network/netpolicy"
-
-	"github.com/go-json-experiment/json"
 )
 
 const (

@@ -2,6 +2,7 @@ package ssf
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -13,8 +14,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // transmitter is a fake one behind a round tripper: answer gets the n-th poll,

@@ -3,6 +3,7 @@ package ssf
 import (
 	"bytes"
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -14,8 +15,6 @@ import (
 
 	"rescind/internal/base/telemetry"
 	"rescind/internal/network/netpolicy"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/base/retry"
 )

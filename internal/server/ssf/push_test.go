@@ -1,6 +1,7 @@
 package ssf
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -9,8 +10,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind"
 )

@@ -2,12 +2,11 @@ package ssf
 
 import (
 	"crypto/rand"
+	"encoding/json/v2"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind"
 )

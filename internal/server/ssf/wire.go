@@ -1,6 +1,6 @@
 package ssf
 
-import "github.com/go-json-experiment/json/jsontext"
+import "encoding/json/jsontext"
 
 // Refusal is the reason why an event was refused, in the error format of RFC 8935 section 2.3, which RFC 8936 also
 // uses. Its code is one of [Codes].

@@ -1,14 +1,13 @@
 package apitest
 
 import (
+	"encoding/json/v2"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind"
 	"rescind/internal/base/problem"

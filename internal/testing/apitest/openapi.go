@@ -2,6 +2,7 @@ package apitest
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -9,8 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/base/problem"
 	"rescind/internal/server/forwardauth"

@@ -1,11 +1,11 @@
 package apitest
 
 import (
+	"encoding/json/v2"
 	"testing"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
-	"github.com/go-json-experiment/json"
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"

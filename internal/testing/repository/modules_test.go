@@ -44,7 +44,7 @@ func TestApplicationKeepsItsVersions(t *testing.T) {
 		"google.golang.org/grpc":         "v1.67.1",
 	}
 	app := application{t, t.TempDir()}
-	goMod, imports := "module application\n\ngo 1.26.0\n", "package main\n"
+	goMod, imports := "module application\n\ngo 1.27.0\n", "package main\n"
 	for module, version := range old {
 		goMod += fmt.Sprintf("require %s %s\n", module, version)
 		imports += fmt.Sprintf("import _ %q\n", module)

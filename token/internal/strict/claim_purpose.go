@@ -1,11 +1,10 @@
 package strict
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // SaysRefresh reports whether a claim marks its token as a refresh token. No standard defines such a mark, so it

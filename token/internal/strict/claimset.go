@@ -1,10 +1,9 @@
 package strict
 
 import (
+	"encoding/json/jsontext"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // spellingError refuses a claim whose name a reader that ignores case would confuse with a registered claim.

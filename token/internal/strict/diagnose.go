@@ -1,11 +1,10 @@
 package strict
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Diagnose says why ReadObject refuses raw, and names the member at fault if there is one. The name comes from raw,

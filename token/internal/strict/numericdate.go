@@ -1,9 +1,8 @@
 package strict
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
 	"rescind/internal/base/duration"

@@ -2,10 +2,10 @@ package strict
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"math/big"
 	"testing"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"pgregory.net/rapid"
 
 	"rescind"

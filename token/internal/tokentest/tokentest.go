@@ -8,13 +8,12 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
+	"encoding/json/v2"
 	"maps"
 	"sync"
 	"testing"
 	"time"
 	"unsafe"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind"
 	"rescind/internal/protocol/recordfmt"

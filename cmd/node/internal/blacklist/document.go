@@ -1,12 +1,11 @@
 package blacklist
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // document reads JSON that is not divided by lines: arrays, and objects as jq prints them.

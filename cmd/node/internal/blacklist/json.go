@@ -3,14 +3,13 @@ package blacklist
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // objects turns JSON values into requests. An object is either a revocation as the node takes it, or a table's row.

@@ -1,14 +1,13 @@
 package blacklist
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind"
 )

@@ -1,14 +1,13 @@
 package blacklist
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"strings"
 	"testing"
 	"testing/iotest"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 const jwt = "eyJhbGciOiJIUzI1NiJ9.eyJqdGkiOiJhIn0.c2ln"

@@ -3,6 +3,7 @@ package blacklist
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -10,8 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"rescind/internal/base/problem"
 	"rescind/internal/base/telemetry"

@@ -2,12 +2,11 @@ package blacklist
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"strings"
 	"time"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
 )
