@@ -59,6 +59,11 @@ try_conda() { # PACKAGE ...
   if (CI_WHY=/dev/null need_conda "$@"); then need_conda "$@"; fi
 }
 
+# has_node refuses an older Node.js, such as Debian's, which the step tools installs along with node-ws and node-jose.
+has_node() { [[ $(node --version 2>/dev/null) == v26.* ]]; }
+
+need_node() { has_node || need_conda nodejs=26; }
+
 need_helm() { command -v helm >/dev/null || need_conda kubernetes-helm=3; }
 
 # tools installs the Debian packages that the tests look for. A test whose program is missing is skipped. The steps

@@ -32,7 +32,7 @@ jobs:
           fetch-depth: 0 # the checks compare this tree with the commits in .ci/releases
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # MySQL and actionlint come from conda-forge.
+      # MySQL, Node.js 26 and actionlint come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

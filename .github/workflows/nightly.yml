@@ -50,7 +50,7 @@ jobs:
         with:
           fetch-depth: 0 # several parts build the commits in .ci/releases
           persist-credentials: false
-      # MySQL, PostgreSQL 18, Kubernetes and Node.js 24 come from conda-forge.
+      # MySQL, PostgreSQL 18, Kubernetes and Node.js 26 come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
