@@ -18,7 +18,7 @@ import (
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/releases"

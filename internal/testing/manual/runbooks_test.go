@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // alertRules is the file to which deploy/observe/rules.yml links. Git for Windows makes no symbolic links.

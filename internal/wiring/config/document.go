@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"rescind/internal/base/userfile"
 	"rescind/internal/wiring/settingtext"
@@ -96,10 +96,8 @@ func parse(b []byte) (root *yaml.Node, line int, err error) {
 		if line, want := pastingMistake(b); want != "" {
 			return nil, line, errors.New(want)
 		}
-		if strings.Contains(err.Error(), "unknown anchor") { // The parser quotes the text after a *, perhaps a secret.
-			return nil, lineOf(err), errFancy
-		}
-		return nil, lineOf(err), fmt.Errorf("valid YAML: %s", strings.TrimPrefix(err.Error(), "yaml: "))
+		line, err := syntaxError(err)
+		return nil, line, err
 	}
 	if err := dec.Decode(&more); !errors.Is(err, io.EOF) {
 		return nil, more.Line, errors.New("one YAML document, not several")
@@ -151,16 +149,25 @@ func fancy(n *yaml.Node) *yaml.Node {
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
 
-var yamlLine = regexp.MustCompile(`line ([0-9]+)`)
-
-// lineOf returns the line in an error of package yaml, or 0.
-func lineOf(err error) int {
-	var line int
-	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
-		fmt.Sscan(m[1], &line)
+// syntaxError returns the line to correct, or 0, and what would be right, for an error of package yaml.
+func syntaxError(err error) (line int, _ error) {
+	found, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
+		return 0, errors.New("valid YAML")
 	}
-	return line
+
+	line = found.Mark.Line
+	if unfinished.MatchString(found.ContextMsg) {
+		line = found.ContextMark.Line
+	}
+	if strings.Contains(found.Message, "unknown anchor") { // The parser quotes the text after a *, perhaps a secret.
+		return line, errFancy
+	}
+	return line, fmt.Errorf("valid YAML: %s", found.Message)
 }
+
+// unfinished matches the constructs in which the parser notices a missing quote, bracket or colon only on a later line.
+var unfinished = regexp.MustCompile(`quoted scalar|flow sequence|flow mapping|simple key`)
 
 // at returns "path:line", or path alone where the line is not known.
 func at(path string, line int) string {

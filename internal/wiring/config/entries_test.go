@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // TestFieldsOfEntries: whatever a table of fields names can be written, has a place

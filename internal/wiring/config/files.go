@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"rescind/internal/protocol/parties"
 )

@@ -192,7 +192,23 @@ func TestProblems(t *testing.T) {
 		},
 		"deep": {
 			file: strings.Repeat("[", 20_000),
-			want: "config is \"node.yaml\" (--config): use valid YAML: exceeded max depth of 10000",
+			want: "config (node.yaml:1): use valid YAML: exceeded max depth of 10000",
+		},
+		"open quote": {
+			file: "log:\n  level: \"info\n  format: text\n",
+			want: "config (node.yaml:2): use valid YAML: found unexpected end of stream",
+		},
+		"open bracket": {
+			file: "gossip:\n  seeds: [a, b\nlog:\n  level: info\n",
+			want: "config (node.yaml:2): use valid YAML: did not find expected ',' or ']'",
+		},
+		"no colon": {
+			file: "log:\n  level: info\n  format\n\nhttp: {}\n",
+			want: "config (node.yaml:3): use valid YAML: could not find expected ':'",
+		},
+		"wrong indent": {
+			file: "log:\n  level: info\n format: text\n",
+			want: "config (node.yaml:3): use valid YAML: did not find expected key",
 		},
 		"several at once": {args: []string{"--log.level=x", "--gossip.bind=10.1.1.1"},
 			environ: []string{"RESCIND_LOG_FORMAT=y", openCluster}, file: "http:\n  addr: z\n  port: 1\n",
