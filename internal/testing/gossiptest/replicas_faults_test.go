@@ -242,7 +242,7 @@ func (d *day) raise(w wall, length time.Duration, replicas ...*replica) {
 // crash kills a process. A container's address soon drops packets, while a machine's goes on refusing.
 func (d *day) crash(r *replica) {
 	d.record.end(d.fleet, r, nextLossAfter)
-	meetsOnlyOnNATS := func(q *replica) bool { return d.nats && q.mesh != r.mesh && q.readyAt != 0 }
+	meetsOnlyOnNATS := func(q *replica) bool { return d.nats && (q.mesh != r.mesh || d.areApart(q, r)) && isReady(q) }
 	if slices.ContainsFunc(d.replicas, meetsOnlyOnNATS) { // Without a connection, a crash looks like a loss.
 		d.record.lose(d.fleet, []*replica{r}, 0)
 	}
@@ -275,6 +275,9 @@ func (d *day) replace(end func(*replica), replicas ...*replica) {
 		if d.rng.IntN(4) > 0 {
 			d.after(max(0, r.stopBy-d.now)+d.upTo(time.Second)+fleetTick, func() { d.succeed(r) })
 		}
+	}
+	if len(replicas) >= d.record.survivors(d.fleet, replicas) {
+		d.record.dropLostLogouts(d.fleet)
 	}
 }
 

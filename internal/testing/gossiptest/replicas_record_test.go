@@ -105,7 +105,9 @@ func (rec *faultRecord) check(f *fleet) error {
 	if f.now%(2*checkEvery) != 0 {
 		return nil
 	}
-	rec.dropLostLogouts(f)
+	if rec.voidAt != 0 {
+		rec.dropLostLogouts(f)
+	}
 	for _, r := range f.replicas {
 		if r.readyAt == 0 || f.now < r.thawsAt {
 			continue
@@ -155,14 +157,11 @@ func (f *fleet) hidesHoldersFromMost() bool {
 	})
 }
 
-// dropLostLogouts drops the logouts whose holders have all died or been taken out of DNS, in faults beyond the rule of
-// availability. That is a stated limit.
+// dropLostLogouts drops the logouts whose holders have all died or been taken out of DNS. That is a stated limit once
+// half of the members have ended, or the faults have exceeded the rule of availability.
 func (rec *faultRecord) dropLostLogouts(f *fleet) {
-	if rec.voidAt != 0 {
-		rec.logouts = slices.DeleteFunc(rec.logouts, func(l confirmedLogout) bool {
-			return !slices.ContainsFunc(f.replicas, func(r *replica) bool {
-				return r.readyAt != 0 && !f.isUnlisted(r) && r.holds(l.logout)
-			})
-		})
-	}
+	rec.logouts = slices.DeleteFunc(rec.logouts, func(l confirmedLogout) bool {
+		isHolder := func(r *replica) bool { return r.readyAt != 0 && !f.isUnlisted(r) && r.holds(l.logout) }
+		return !slices.ContainsFunc(f.replicas, isHolder)
+	})
 }
