@@ -68,7 +68,7 @@ func (c *Count) seatOf(in *Input, p, source *Peer) seat {
 		return candidate
 	case s == member && isDisowned:
 		return candidate
-	case s == noSeat && c.self.Member && p.Hears && p.Since != 0: // This replica's echo may admit p.
+	case s == noSeat && c.self.Member && p.Hears && p.ListStart != 0: // This replica's echo may admit p.
 		return candidate
 	default:
 		return s
@@ -80,7 +80,9 @@ func (c *Count) seatOfUnreached(p, source *Peer, isCounted, isReachedBySource bo
 	switch {
 	case source == nil, p.Met && !source.isConfirmedReplica():
 		return s
-	case !isCounted && isReachedBySource: // p may be a candidate there.
+	case !isCounted && isReachedBySource && !c.isSeated && !source.Member: // The source may miss p as a candidate.
+		return max(s, candidate)
+	case !isCounted && isReachedBySource:
 		return s
 	case !isCounted:
 		return noSeat

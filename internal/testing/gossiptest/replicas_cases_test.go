@@ -158,6 +158,22 @@ func TestAGoodbyeFromTheMajorityHelpsNoMinority(t *testing.T) {
 	}
 }
 
+// Two of three seeds run, and each starts a list when the wait for the third is over.
+func TestAPartitionDuringAStartLeavesOneList(t *testing.T) {
+	t.Parallel()
+	for at := 14 * time.Second; at < 17*time.Second; at += 200 * time.Millisecond {
+		s := script{newDay(0), t}
+		s.nats, s.loss, s.fixedSeeds, s.seedList = false, 0, true, []string{"r1", "r2", "unused"}
+		first, second := s.start(), s.start()
+		s.must(s.wait(at))
+		s.wallIn(rejecting, first)
+		s.must(s.wait(25 * time.Second))
+		if s.confirms(first) && s.confirms(second) {
+			t.Errorf("after a partition at %v, both sides confirm logouts", at)
+		}
+	}
+}
+
 func TestARolloutWithKillsBehindCachedDNSCostsNothing(t *testing.T) {
 	s, _ := newScript(t, 3)
 	s.fixedSeeds, s.seedList = false, nil
