@@ -110,12 +110,12 @@ func TestParseWithClaimsIsStricterAsDocumented(t *testing.T) {
 		mint(claims{"type": "refresh"}):                    jwt.ErrTokenInvalidClaims,
 		mint(claims{"roles": strings.Repeat("r", 30_000)}): jwt.ErrTokenMalformed,
 		mint(claims{"sub": "ada", "SUB": "bob"}):           jwt.ErrTokenMalformed,
-		mint(nil) + "\n":                                   jwt.ErrTokenSignatureInvalid,
 		mintWith(jwt.SigningMethodHS512, secret, nil):      jwt.ErrTokenSignatureInvalid,
 	} {
 		must(jwt.ParseWithClaims(raw, &loginClaims{}, secretKey))
 		wantErr(t, parse(raw), kind)
 	}
+	wantErr(t, parse(mint(nil)+"\n"), jwt.ErrTokenMalformed) // golang-jwt refuses this one too.
 	wantErr(t, parse(mint(claims{"sid": "ended", "exp": now - 60, "pending": true})), token.ErrRevoked)
 	node.SetTrouble(rescindtest.Trouble{NotReady: true})
 	if err := parse(mint(nil)); !errors.Is(err, jwt.ErrTokenUnverifiable) || token.Status(err) != 503 {
