@@ -174,6 +174,20 @@ func TestAPartitionDuringAStartLeavesOneList(t *testing.T) {
 	}
 }
 
+// The younger replica takes over while DNS omits the older one.
+func TestAReplicaThatDNSHasDroppedWinsNoTie(t *testing.T) {
+	s, r := newScript(t, 2)
+	s.fixedSeeds, s.seedList = false, nil
+	s.pause(35 * time.Second)
+	s.wallIn(wall{stopsIn: true, stopsOut: true, unlistsAt: s.now}, r[0])
+	s.must(s.wait(15 * time.Second))
+	s.walls[r[0].address].unlistsAt = 0
+	s.must(s.wait(20 * time.Second))
+	if s.serves(r[0]) || !s.serves(r[1]) {
+		t.Errorf("the older replica serves: %v; the younger one: %v", s.serves(r[0]), s.serves(r[1]))
+	}
+}
+
 func TestARolloutWithKillsBehindCachedDNSCostsNothing(t *testing.T) {
 	s, _ := newScript(t, 3)
 	s.fixedSeeds, s.seedList = false, nil

@@ -20,8 +20,8 @@ const (
 	staleAtEarliest = 6 * time.Second  // maxStaleness, less the age of a healthy replica's bound
 )
 
-// faultRecord judges every answer by the two rules of docs/library/guarantees.md. It knows only from the injected faults
-// when the rule of availability applies.
+// faultRecord judges every answer by the two rules of docs/library/guarantees.md. It knows only from the injected
+// faults when the rule of availability applies.
 type faultRecord struct {
 	lossAt   time.Duration              // the time of the latest loss, or 0
 	walledAt time.Duration              // when the first of the present walls was raised
@@ -36,6 +36,9 @@ type faultRecord struct {
 
 	// excusedAt is when a stated limit last let each replica miss logouts.
 	excusedAt map[*replica]time.Duration
+
+	// mayHaveSplit is true from a fault after which the stated limits allow two lists, until the last wall has fallen.
+	mayHaveSplit bool
 
 	judged int // how many good requests had to be served
 }
@@ -108,6 +111,8 @@ func (rec *faultRecord) check(f *fleet) error {
 	if rec.voidAt != 0 {
 		rec.dropLostLogouts(f)
 	}
+	isPastLimit := f.hidesHoldersFromMost() || rec.voidAt != 0 && slices.ContainsFunc(f.replicas, f.isDroppedAlive)
+	rec.mayHaveSplit = len(f.walls) > 0 && (rec.mayHaveSplit || isPastLimit)
 	for _, r := range f.replicas {
 		if r.readyAt == 0 || f.now < r.thawsAt {
 			continue
@@ -129,7 +134,7 @@ func (rec *faultRecord) check(f *fleet) error {
 }
 
 func (rec *faultRecord) checkLogouts(f *fleet, r *replica) error {
-	if isProvisional(r) || f.hidesHoldersFromMost() || rec.voidAt != 0 && f.isUnlisted(r) {
+	if isProvisional(r) || rec.mayHaveSplit {
 		rec.excusedAt[r] = f.now
 	}
 	for _, l := range rec.logouts {
@@ -155,6 +160,19 @@ func (f *fleet) hidesHoldersFromMost() bool {
 		}
 		return apart > 0 && together > apart
 	})
+}
+
+// isDroppedAlive reports whether DNS has dropped the address of the running replica r. A late DNS also does that
+// between the listings of two replicas at one address.
+func (f *fleet) isDroppedAlive(r *replica) bool {
+	wasListed := f.isUnlisted(r)
+	for _, q := range f.hosts {
+		if q.address == r.address && f.isListedFor(r, q) {
+			return false
+		}
+		wasListed = wasListed || q.address == r.address && q != r && q.startedAt <= f.now-f.dnsLag
+	}
+	return wasListed
 }
 
 // dropLostLogouts drops the logouts whose holders have all died or been taken out of DNS. That is a stated limit once
