@@ -68,7 +68,10 @@ func TestNoLevelShortensTheWaitForEveryMember(t *testing.T) {
 
 func TestInMemoryANumberAlsoNeedsAMajority(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		r := newRigWith(t, 5, true, false, func(c *Config) { inMemory(c); c.Ack = 1 })
+		r := newRigWith(t, 5, true, false, func(c *Config) {
+			inMemory(c)
+			c.Ack, c.ForgetAfter = 1, time.Minute // All five stay members.
+		})
 		time.Sleep(repairedWithin)
 		cutOff(r.nodes[4], true)
 		wantThroughout(t, 2*pastTheLimit, rescind.Valid, r.nodes[:4]...)

@@ -61,8 +61,27 @@ var replicaBugs = []bug{
 	{"a new list is never provisional", "gossip/internal/count/count.go", "if in.Standalone || isCopy ||",
 		"if in.ListStart != 0 || isCopy ||"},
 	{"a silent address is a veto", "gossip/internal/count/count.go", "return waitIfMost", "return 0"},
-	{"a minority forgets the majority", "gossip/internal/count/members.go", "forgetsMembers := isMajority &&",
-		"forgetsMembers :="},
+	{"a minority forgets the majority", "gossip/internal/count/members.go", "forgetsSeats := c.isMajority &&",
+		"forgetsSeats :="},
+}
+
+// faultBugs holds one-line bugs that each break a rule of docs/library/guarantees.md. Random faults must find them.
+var faultBugs = []bug{
+	{"a seed that refuses is vacant", "gossip/internal/count/tally.go", "|| !isVacant(seen) {",
+		"|| !isVacant(seen) && seen.Response != survey.Refused {"},
+	{"a peer that refuses is gone", "gossip/internal/count/tally.go", "return isVacant(seen)",
+		"return isVacant(seen) || seen.Response == survey.Refused"},
+	{"a crash shows only while its address refuses", "gossip/internal/count/tally.go", "return seen.Vacated ||",
+		"return seen.Vacated && seen.Response == survey.Refused ||"},
+	{"a clean stop costs the majority", "gossip/internal/count/members.go", "if hasVoterLeft &&",
+		"if false && hasVoterLeft &&"},
+	{"a lost member counts for 30 s", "internal/base/rules/rules.go", "if servesStale {", "if true {"},
+	{"a forgotten member needs no admission", "gossip/internal/count/members.go",
+		"c.self.Member, c.doubtedAt = false, in.Now", "c.doubtedAt = in.Now"},
+	{"a member that hears nothing is reached", "gossip/memory_staleness.go", "enteredAt) > limit",
+		"enteredAt) > 1000*limit"},
+	{"a minority forgets what it knew", "gossip/memory_staleness.go", "if !m.decisions.Majority && m.bound.proven {",
+		"if false {"},
 }
 
 type bug struct{ name, file, right, wrong string }
@@ -124,7 +143,7 @@ func (b bug) planted(t *testing.T, root string) string {
 
 // Every injected bug must match exactly one place in the current code.
 func TestBugsCanBePlanted(t *testing.T) {
-	for _, bug := range slices.Concat(bugs, namedBugs, replicaBugs) {
+	for _, bug := range slices.Concat(bugs, namedBugs, replicaBugs, faultBugs) {
 		bug.planted(t, "../../..")
 	}
 }
@@ -138,7 +157,7 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, bug := range slices.Concat(bugs, namedBugs, replicaBugs) {
+	for _, bug := range slices.Concat(bugs, namedBugs, replicaBugs, faultBugs) {
 		t.Run(strings.ReplaceAll(bug.name, " ", "_"), func(t *testing.T) {
 			wrong := overlay(t, filepath.Join(root, bug.file), bug.planted(t, root))
 			for _, search := range bug.searches() {
@@ -161,6 +180,8 @@ func (b bug) searches() [][]string {
 	switch {
 	case slices.Contains(namedBugs, b):
 		return [][]string{scenarios, {"-run", "^TestSimNamed$", "-sim.named", "400"}}
+	case slices.Contains(faultBugs, b):
+		return [][]string{{"-run", "^TestSimFaultsInMemory$", "-sim.faults", "2000"}}
 	case slices.Contains(replicaBugs, b):
 		return [][]string{
 			scenarios,

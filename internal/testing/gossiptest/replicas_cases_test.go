@@ -188,6 +188,14 @@ func TestAReplicaThatDNSHasDroppedWinsNoTie(t *testing.T) {
 	}
 }
 
+func TestAMemberThatHearsNothingIsForgotten(t *testing.T) {
+	s, r := newScript(t, 4)
+	s.wallIn(wall{stopsIn: true}, r[0])
+	s.pause(nextLossAfter)
+	s.loseMachine(r[1])
+	s.pause(20 * time.Second)
+}
+
 func TestARolloutWithKillsBehindCachedDNSCostsNothing(t *testing.T) {
 	s, _ := newScript(t, 3)
 	s.fixedSeeds, s.seedList = false, nil

@@ -99,6 +99,10 @@ func TestProblems(t *testing.T) {
 			file: "log:\n  level: &a info\n  format: *a\n",
 			want: "config (node.yaml:2): use plain YAML, without anchors, aliases and tags",
 		},
+		"alias without an anchor": {
+			file: "log:\n  level: *hunter2\n",
+			want: "config (node.yaml:2): use plain YAML, without anchors, aliases and tags",
+		},
 		"tag": {
 			file: "log:\n  level: !x info\n", want: "config (node.yaml:2): use plain YAML, without anchors, aliases and tags",
 		},
