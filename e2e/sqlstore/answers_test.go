@@ -1,6 +1,7 @@
 package sqlstore
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -42,7 +43,11 @@ func TestGuardsAnswersNameNoReplicaAndNoDatabaseError(t *testing.T) {
 		}
 
 		pool.Close()
-		answer := logOutAt("/logout", "laptop")
+		var answer *httptest.ResponseRecorder
+		fixtures.Eventually(t, "the connection that the replica keeps closes too", func() bool {
+			answer = logOutAt("/logout", rand.Text())
+			return answer.Code != http.StatusOK
+		})
 		internals := regexp.MustCompile(`sql|database|follow|node|127\.`)
 		if answer.Code != http.StatusServiceUnavailable || internals.MatchString(answer.Body.String()) {
 			t.Errorf("without the database, a logout gets %d %s", answer.Code, answer.Body)

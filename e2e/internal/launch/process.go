@@ -37,7 +37,8 @@ type Process struct {
 // keeps.
 func Start(t testing.TB, name string, cmd *exec.Cmd) *Process {
 	t.Helper()
-	log, err := os.CreateTemp(t.ArtifactDir(), filepath.Base(name)+".*.log")
+	program, _, _ := strings.Cut(name, " ") // A whole command line can be too long for a file's name.
+	log, err := os.CreateTemp(t.ArtifactDir(), filepath.Base(program)+".*.log")
 	Must(t, err)
 	defer log.Close()
 
