@@ -196,6 +196,19 @@ func TestAMemberThatHearsNothingIsForgotten(t *testing.T) {
 	s.pause(20 * time.Second)
 }
 
+func TestALostSuccessorStillShowsThatItsPredecessorIsGone(t *testing.T) {
+	s, r := newScript(t, 3)
+	s.crash(r[0])
+	s.pause(50 * time.Millisecond)
+	successor := s.startAt(r[0].address)
+	s.pause(time.Second)
+	s.loseMachine(successor)
+	s.pause(5 * time.Second)
+	if missing := r[1].core.InMemory().Decisions().MissingMembers; slices.Contains(missing, r[0].name) {
+		t.Errorf("the missing members are %v", missing)
+	}
+}
+
 func TestARolloutWithKillsBehindCachedDNSCostsNothing(t *testing.T) {
 	s, _ := newScript(t, 3)
 	s.fixedSeeds, s.seedList = false, nil
