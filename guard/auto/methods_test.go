@@ -2,6 +2,7 @@ package auto
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -57,7 +58,7 @@ func issueFor(user, kind string) guard.Claims {
 }
 
 func useMethods(t *testing.T, user string, here, there *guard.Guard) {
-	ctx, access, refresh, link := t.Context(), issueFor(user, "access"), issueFor(user, "refresh"), issueFor(user, "link")
+	ctx, access, refresh := t.Context(), issueFor(user, "access"), issueFor(user, "refresh")
 	arrives := func(c guard.Claims) {
 		t.Helper()
 		fixtures.Eventually(t, "a refusal", func() bool { return errors.Is(there.CheckClaims(ctx, c), token.ErrRevoked) })
@@ -69,7 +70,11 @@ func useMethods(t *testing.T, user string, here, there *guard.Guard) {
 	arrives(refresh)
 	must(there.Rotate(ctx, refresh.Raw))
 
-	fixtures.Eventually(t, "the link works", func() bool { return here.UseOnce(ctx, link) == nil })
+	var link guard.Claims
+	fixtures.Eventually(t, "a link works", func() bool {
+		link = issueFor(user, "link "+rand.Text()) // A strict use that times out may still have consumed its link.
+		return here.UseOnce(ctx, link) == nil
+	})
 	arrives(link)
 	expectError(t, there.UseOnce(ctx, link), "used before")
 
