@@ -53,6 +53,10 @@ func (c *Count) updateSeats(in *Input) {
 
 // seatOf returns the next seat of p. source may be nil.
 func (c *Count) seatOf(in *Input, p, source *Peer) seat {
+	if p.Member && p.Hears {
+		return member
+	}
+
 	var isCounted, isReachedBySource bool
 	if source != nil {
 		isCounted, isReachedBySource = in.Report(source.Origin, p.Origin)
@@ -62,8 +66,6 @@ func (c *Count) seatOf(in *Input, p, source *Peer) seat {
 	}
 	isDisowned := c.follows(source) && !isCounted
 	switch s := c.seats[p.Origin]; {
-	case p.Member && p.Hears:
-		return member
 	case s == noSeat && p.Member && !c.self.Member: // Without an echo, the heartbeat may date from before a freeze.
 		return candidate
 	case s == member && isDisowned:

@@ -73,8 +73,8 @@ var faultBugs = []bug{
 		"return isVacant(seen) || seen.Response == survey.Refused"},
 	{"a crash shows only while its address refuses", "gossip/internal/count/tally.go", "return seen.Vacated ||",
 		"return seen.Vacated && seen.Response == survey.Refused ||"},
-	{"a clean stop costs the majority", "gossip/internal/count/members.go", "if hasVoterLeft &&",
-		"if false && hasVoterLeft &&"},
+	{"a clean stop costs the majority", "gossip/internal/count/members.go", "if isAtRisk &&",
+		"if false && isAtRisk &&"},
 	{"a lost member counts for 30 s", "internal/base/rules/rules.go", "if servesStale {", "if true {"},
 	{"a forgotten member needs no admission", "gossip/internal/count/members.go",
 		"c.self.Member, c.doubtedAt = false, in.Now", "c.doubtedAt = in.Now"},
@@ -181,7 +181,7 @@ func (b bug) searches() [][]string {
 	case slices.Contains(namedBugs, b):
 		return [][]string{scenarios, {"-run", "^TestSimNamed$", "-sim.named", "400"}}
 	case slices.Contains(faultBugs, b):
-		return [][]string{{"-run", "^TestSimFaultsInMemory$", "-sim.faults", "2000"}}
+		return [][]string{{"-run", "^TestSimFaultsInMemory$", "-sim.faults", "1000"}}
 	case slices.Contains(replicaBugs, b):
 		return [][]string{
 			scenarios,

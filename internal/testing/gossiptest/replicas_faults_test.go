@@ -21,7 +21,7 @@ func TestSimFaultsInMemory(t *testing.T) {
 		d := newDay(uint64(seed))
 		if err := d.run(); err != nil {
 			d.noteDecisions()
-			t.Fatalf("seed %d at %v: %v\n%s", seed, d.now, err, strings.Join(d.oracle.history, "\n"))
+			t.Errorf("seed %d at %v: %v\n%s", seed, d.now, err, strings.Join(d.oracle.history, "\n"))
 		}
 		judged, logouts = judged+d.record.judged, logouts+len(d.record.logouts)
 	}
