@@ -105,6 +105,18 @@ func TestAnUnregisteredReplicaWithASuccessorIsNotCalled(t *testing.T) {
 	})
 }
 
+// A replica that wakes late excuses nobody, so it must not call one that had stopped before its last read.
+func TestAReplicaThatStoppedBeforeTheOutageIsNotCalled(t *testing.T) {
+	roll := &rollCall{readAt: time.Hour, asOf: time.Hour, answered: map[gossip.Origin]time.Duration{}}
+	roll.addMembers(&view{at: time.Hour + 15*time.Second, members: []gossip.Member{
+		{Origin: 1, Echoes: true, Left: true, Heard: 17 * time.Second},
+		{Origin: 2, Echoes: true, Left: true, Heard: 14 * time.Second},
+	}})
+	if _, isCalled := roll.answered[2]; !isCalled || len(roll.answered) != 1 {
+		t.Errorf("the roll call waits for %v, want only the replica that stopped after the read", roll.answered)
+	}
+}
+
 // Containers on the default bridges of two hosts have the same address, and do not reach each other.
 func TestAReplicaThatRunsAtTheSameAddressIsCalled(t *testing.T) {
 	t.Parallel()
