@@ -25,7 +25,13 @@ func (v *Verifier) reviewToken(a *signedToken) {
 	}
 
 	expires := a.claims.exp != 0 || a.issuer.AllowNoExp
-	if v.config.Review != nil && expires && (a.isAccessToken() || a.Type == TypeRefresh) {
+	if !expires || !a.isAccessToken() && a.Type != TypeRefresh {
+		return
+	}
+	if !v.names.HasToken() && a.provesSettings() {
+		v.names.NoteToken()
+	}
+	if v.config.Review != nil {
 		v.config.Review.Token((*Inspected)(&a.Verified), a.hasIat)
 	}
 }

@@ -43,7 +43,6 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 	log := r.app.Logger.With("component", "rescind")
 	c.Node = r.node
 	c.Verifier = verifier
-	c.CheckParentLooksUp = r.ParentCheck()
 	c.Issuer = issuer
 	c.Logger = log
 

@@ -32,10 +32,13 @@ func TestAGatewayReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
 		own   guard.Config
 		fails []string
 	}{
-		"none":          {own: guard.Config{Issuer: login}},
-		"Issuer.Issuer": {fails: slices.Concat(ofSessions, ofUsers)},
-		"UserClaim":     {own: guard.Config{Issuer: login, UserClaim: "uid"}, fails: ofUsers},
-		"a copy of sub": {own: guard.Config{Issuer: login, UserClaim: "user"}},
+		"none":      {own: guard.Config{Issuer: login}},
+		"no name":   {},
+		"UserClaim": {own: guard.Config{Issuer: login, UserClaim: "uid"}, fails: ofUsers},
+		"issuer's name": {
+			own:   guard.Config{Issuer: token.TrustedIssuer{Issuer: "gateway", IssuerAliases: []string{iss}}},
+			fails: slices.Concat(ofSessions, ofUsers),
+		},
 		"SessionClaim": {
 			own:   guard.Config{Issuer: token.TrustedIssuer{Issuer: iss, SessionClaim: "session_id"}},
 			fails: ofSessions,
@@ -49,7 +52,6 @@ func TestAGatewayReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
 					id := t.Name() + way
 					raw := sign(t, 30*time.Minute, jwt.MapClaims{
 						"iss": iss, "iat": time.Now().Unix(), "sub": id, "sid": id, "uid": "u" + id, "session_id": "s" + id,
-						"user": id,
 					})
 					fails := slices.Contains(c.fails, way)
 					status, err := logOutBy(t, g, way, raw)
@@ -77,7 +79,8 @@ func TestAGatewaysAdminAPIReportsALogoutThatItsParentDoesNotLookUp(t *testing.T)
 	login := guard.Config{Issuer: token.TrustedIssuer{Issuer: "https://login.example"}}
 	p := newParent(t, login, "FOLLOW_WRITES=allow")
 
-	for want, own := range map[int]guard.Config{http.StatusCreated: login, http.StatusServiceUnavailable: {}} {
+	misnamed := guard.Config{Issuer: token.TrustedIssuer{Issuer: "gateway", IssuerAliases: []string{login.Issuer.Issuer}}}
+	for want, own := range map[int]guard.Config{http.StatusCreated: login, http.StatusServiceUnavailable: misnamed} {
 		addr, err := proc.FreeAddr()
 		must(t, err)
 		mustOpen(t, auto.Open, own, p.follow("ADMIN_ADDR="+addr, "ADMIN_TOKEN_FILE="+tokenFile)...)

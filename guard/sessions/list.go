@@ -104,7 +104,7 @@ func (m *Manager) checkLive(row sessionstore.Row) error {
 
 // askList returns an error if the list refuses the session, or refuses the tokens that its user got at the login.
 func (m *Manager) askList(row sessionstore.Row) (err error) {
-	for _, issuer := range m.issuerNames {
+	for _, issuer := range m.issuerNames() {
 		lookup := rescind.Token{Issuer: issuer, Session: row.ID, Subject: row.User, IssuedAt: row.LoggedInAt}
 		verdict := m.guard.Node().Check(lookup)
 		if verdict != rescind.Revoked {
@@ -131,7 +131,7 @@ func (m *Manager) refusesClient(row sessionstore.Row, issuedAt rescind.Millis) b
 
 func (m *Manager) refusesOneOf(clients []string, issuedAt rescind.Millis) bool {
 	for _, client := range clients {
-		for _, issuer := range m.issuerNames {
+		for _, issuer := range m.issuerNames() {
 			lookup := rescind.Token{Issuer: issuer, ClientID: client, IssuedAt: issuedAt}
 			if m.guard.Node().Check(lookup) == rescind.Revoked {
 				return true

@@ -86,7 +86,7 @@ func (m *Manager) Login(ctx context.Context, user string, o Options) (Tokens, er
 	}
 	row := sessionstore.Row{
 		ID:        first.sessionID(),
-		Issuer:    m.host.Issuer.Get().Issuer,
+		Issuer:    m.host.IssuerName(),
 		User:      user,
 		Device:    asText(o.Device, maxDeviceBytes),
 		IP:        asText(o.IP, maxIPBytes),

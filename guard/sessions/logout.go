@@ -83,7 +83,7 @@ func (f finder) isLoggedOutForGood(id string) bool {
 // revokedUntil returns when the record that ends a session expires, or 0 if the list has none.
 func (f finder) revokedUntil(id string) (until rescind.Millis) {
 	list := f.host.Logouts.Node
-	for _, issuer := range f.issuerNames {
+	for _, issuer := range f.issuerNames() {
 		for _, finding := range list.Explain(rescind.Token{Issuer: issuer, Session: id, IssuedAt: rescind.Ever}) {
 			if finding.Scope == rescind.ScopeSID && finding.Covers {
 				until = max(until, finding.Record.ExpiresAt)

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rescind"
 	"rescind/internal/protocol/offline"
 	"rescind/token"
 )
@@ -82,7 +83,7 @@ func TestExactlyTheseSettingsAreInherited(t *testing.T) {
 }
 
 func TestKeysAreThoseOfASettingsFile(t *testing.T) {
-	for _, s := range slices.Concat(inheritedSettings, nameSettings, kindSettings) {
+	for _, s := range slices.Concat(inheritedSettings, kindSettings) {
 		field, _ := reflect.TypeFor[issuer]().FieldByName(s.field)
 		if key := field.Tag.Get("yaml"); key != s.key && key != "-" {
 			t.Errorf("%s has the key %q, not %q", s.field, key, s.key)
@@ -104,16 +105,12 @@ func TestDifferencesThatRemain(t *testing.T) {
 		"own leniency":       {own: issuer{LenientClaims: true}},
 		"own requirements":   {own: issuer{RequireClaims: []string{"a"}}, parent: issuer{RequireClaims: []string{"b"}}},
 		"an own offset":      {own: issuer{IssuedAtOffset: time.Minute}, want: "is 1m0s here, but 0s at the parent"},
-		"an own client":      {own: issuer{ClientClaim: "a"}, parent: issuer{ClientClaim: "b"}, want: `"a" here, but "b"`},
-		"an own user claim":  {own: issuer{SubjectClaim: "uid"}, want: `"uid" here, but "sub"`},
+		"an own client":      {own: issuer{ClientClaim: "a"}, want: `"a" here, but "client_id"`},
 		"no required claims": {parent: issuer{RequireClaims: []string{"kind:access"}}, want: "require-claims"},
 		"no refused claims":  {parent: issuer{RefuseClaims: []string{"purpose"}}, want: "refuse-claims"},
 		"an own preset":      {own: issuer{Preset: "echo-jwt", AccessLifetime: time.Hour}, want: "access-lifetime"},
 		"no status list":     {parent: issuer{PublishedLists: []string{"https://app.example/1"}}, want: "status list"},
-		"fewer alternatives": {
-			own: issuer{SubjectClaim: "id"}, parent: issuer{SubjectClaim: "id or uid"}, want: `"id" here, but "id or uid"`,
-		},
-		"an own name": {own: issuer{Issuer: "new", IssuerAliases: []string{"app"}}, want: `is filed under "new"`},
+		"an own name":        {own: issuer{Issuer: "new", IssuerAliases: []string{"app"}}, want: `is filed under "new"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.own.Issuer == "" {
@@ -162,8 +159,7 @@ func TestTwoIssuersAreNeverMerged(t *testing.T) {
 
 	c, _ := follow(t, shop)
 	c.SetParent(Texts(staff))
-	if err := c.Conflict(); err == nil || strings.Contains(strings.ToLower(err.Error()), "alias") ||
-		!strings.Contains(err.Error(), "keep their names apart") {
+	if err := c.Conflict(); err == nil || !strings.Contains(err.Error(), `the name "staff"; if both are one issuer`) {
 		t.Errorf("the conflict is %v", err)
 	}
 	c.SetParent(Texts(staff, shop))
@@ -183,5 +179,48 @@ func TestTwoIssuersAreNeverMerged(t *testing.T) {
 	c.SetParent(Texts(merged, shop))
 	if found := c.Differences(); len(found) > 0 {
 		t.Errorf("the former name of a renamed issuer gives %q", found)
+	}
+}
+
+func TestAFollowerPrefersTheRowsThatAreNotTentative(t *testing.T) {
+	texts := map[string]string{"app": `{"tentative":true}`}
+	if got := withoutTentative(texts); len(got) != 1 {
+		t.Errorf("of one tentative row, %v is left", got)
+	}
+	texts["shop"] = "{}"
+	if got := withoutTentative(texts); len(got) != 1 || got["shop"] == "" {
+		t.Errorf("beside another row, %v is left", got)
+	}
+}
+
+func TestAFollowerWithoutANameAdoptsOnlyASoleIssuer(t *testing.T) {
+	unnamed := issuer{Issuer: "app", AllowNoIss: true, AllowAnyIss: true}
+	renamed := issuer{Issuer: "store", IssuerAliases: []string{"shop"}}
+	for name, c := range map[string]struct {
+		parent    []issuer
+		names     string
+		conflicts bool
+	}{
+		"an unnamed parent":      {parent: []issuer{unnamed}, names: "app"},
+		"one issuer":             {parent: []issuer{{Issuer: "shop", AllowNoIss: true}}, names: "shop app"},
+		"a former name":          {parent: []issuer{{Issuer: "shop"}, renamed}, names: "store shop app"},
+		"two issuers":            {parent: []issuer{{Issuer: "shop"}, {Issuer: "staff"}}, names: "app"},
+		"two, and another claim": {parent: []issuer{{Issuer: "a"}, {Issuer: "b", SubjectClaim: "id"}}, conflicts: true},
+		"two without their iss":  {parent: []issuer{renamed, {Issuer: "staff", AllowNoIss: true}}, conflicts: true},
+		"one with a user claim":  {parent: []issuer{{Issuer: "shop", SubjectClaim: "id"}}, conflicts: true},
+	} {
+		comparison, _ := follow(t, unnamed)
+		comparison.SetParent(Texts(c.parent...))
+		if err := comparison.Conflict(); (err != nil) != c.conflicts {
+			t.Errorf("%s: the conflict is %v", name, err)
+		}
+
+		var names []string
+		for _, key := range comparison.verifier.Planner().Names(rescind.Key{Issuer: "app"}) {
+			names = append(names, key.Issuer)
+		}
+		if got := strings.Join(names, " "); !c.conflicts && got != c.names {
+			t.Errorf("%s: the follower has the names %q, want %q", name, got, c.names)
+		}
 	}
 }

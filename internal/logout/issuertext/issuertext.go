@@ -1,9 +1,8 @@
 // Package issuertext converts between an issuer's settings and the text that replicas keep of them in their database.
 // The text says how tokens are named and dated, which is all that a logout needs. It holds no key and no secret.
 //
-// A parent sends the same text to its followers. [Comparison] makes a follower judge tokens by it. [File] decides
-// how a guard files a logout by the texts in its database, [FileForAdmin] does so for its admin API, and
-// [Table.Neighbours] finds the other names under which a user may be suspended.
+// A parent sends the same text to its followers, and [Comparison] makes a follower judge tokens by it. [Table] shows a
+// member the texts in its database.
 package issuertext
 
 import (

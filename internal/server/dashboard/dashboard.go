@@ -63,8 +63,8 @@ type Config struct {
 	// RevocationWarnings returns the warnings that recent revocations got and whose causes persist. nil means none.
 	RevocationWarnings func() []diagnosis.RevocationWarning
 
-	// NamingProblems returns the stored revocations that the issuers' settings do not look up. nil means none.
-	NamingProblems func() []diagnosis.NamingProblem
+	// Misfit returns why the issuers no longer fit the list, or nil. The field may be nil.
+	Misfit func() error
 
 	// Draining reports whether the node is shutting down. The context Drained ends when the shutdown begins, which ends
 	// the event streams.
@@ -225,8 +225,8 @@ func (d *Dashboard) problems(st cluster.Status) []diagnosis.Problem {
 	if d.cfg.RevocationWarnings != nil {
 		v.RevocationWarnings = d.cfg.RevocationWarnings()
 	}
-	if d.cfg.NamingProblems != nil {
-		v.NamingProblems = d.cfg.NamingProblems()
+	if d.cfg.Misfit != nil {
+		v.Misfit = d.cfg.Misfit()
 	}
 	d.history.before(&v)
 	return diagnosis.Problems(v)

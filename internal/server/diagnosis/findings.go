@@ -121,21 +121,11 @@ var findings = map[string]advice{
 		do: "Compare the algorithms and keys in the issuer's entry in tokens.issuers with how the issuer signs these " +
 			"messages.",
 	},
-	"issuer-name-unknown": {
-		severity: Warning,
-		when:     "This node holds revocations for an issuer, and no entry in tokens.issuers has that name.",
-		meaning: "This node may accept the tokens and users that those revocations ended. The finding lasts until " +
-			"they expire.",
-		do: "If an entry was renamed, or another node knows it by another name, add that name to its issuer-aliases. " +
-			"No action is needed if this node accepts no tokens of that issuer.",
-	},
 	"issuer-setting-changed": {
 		severity: Warning,
-		when:     "Revocations for an issuer were stored with another value of one of its settings than this node has.",
-		meaning: "This node may accept the tokens and users that those revocations ended. The finding lasts until " +
-			"they expire.",
-		do: "Restore the earlier value, and give all nodes the same one. To keep the change, revoke the issuer's " +
-			"earlier tokens (rescind revoke --scope iss), and repeat the suspensions. See docs/server/issuers.md.",
+		when:     "Since this node started, another program has changed the name or a claim by which an issuer files logouts.",
+		meaning:  "This node may accept the tokens and users that the other program ends, and would not start again.",
+		do:       "Finish or undo the rollout, so that all programs have the same settings. See docs/library/names.md.",
 	},
 	"issuer-tokens-misdated": {
 		severity: Warning,

@@ -27,7 +27,7 @@ func (a *API) newDashboard() *dashboard.Dashboard {
 		Node: a.cfg.Node, Version: a.cfg.Version, Links: a.cfg.Links, Logger: a.log,
 		Draining: a.draining.Load, Drained: a.drained, Certificates: a.cfg.Certificates, Issuers: a.issuers,
 		Admit: a.admit, Explain: a.cfg.Verifier.Report().Explain, RevocationWarnings: a.revocationWarnings,
-		NamingProblems: a.namingProblems,
+		Misfit:         a.cfg.Verifier.NameKeeper().Problem,
 		ExplainRefresh: a.cfg.Verifier.ForRefresh().Explain,
 		IssuerNames: func() (names []string) {
 			for _, s := range a.cfg.Verifier.Report().Issuers() {

@@ -89,7 +89,7 @@ func (a *API) readiness(st cluster.Status) readiness {
 		ready.fail("this node can verify no token, because it has not fetched the keys of any issuer; if this " +
 			"persists, see the log and check that the node can reach the issuers")
 	}
-	if st.Ready && a.cfg.Verifier.NameKeeper().CheckNames() != nil {
+	if st.Ready && !a.cfg.Verifier.NameKeeper().IsAdmitted() {
 		ready.fail("the issuers have not passed their comparison with the stored revocations; see the log")
 	}
 	if a.draining.Load() {

@@ -45,19 +45,6 @@ func (a *API) revocationWarnings() (all []diagnosis.RevocationWarning) {
 	return all
 }
 
-func (a *API) namingProblems() []diagnosis.NamingProblem {
-	return a.naming.get(a.settings.Load(), func() ([]diagnosis.NamingProblem, int) {
-		return a.findNamingProblems(), len(a.cfg.Verifier.Report().Issuers())
-	})
-}
-
-func (a *API) findNamingProblems() (all []diagnosis.NamingProblem) {
-	for _, p := range a.cfg.Verifier.NameKeeper().NamingProblems() {
-		all = append(all, diagnosis.NamingProblem(p))
-	}
-	return all
-}
-
 func messagesOf(e provider.Entry) (m diagnosis.Messages) {
 	if time.Since(e.LatestAt) < inVainFor {
 		m = diagnosis.Messages{

@@ -26,17 +26,25 @@ type Row struct {
 	Issuer       string
 	Lifetime     time.Duration
 	Fingerprints keys.Fingerprints
-	Claims       string // This is a JSON object with the settings, and at most one mark.
+	Claims       string // This is a JSON object with the settings and the marks.
 }
 
 // A mark is a member of Row.Claims with the value true. A release ignores the marks that it does not know.
 const (
 	tentativeMark = "tentative"
 	parentMark    = "parent"
+
+	// statingMark says that the row's first proven writer keeps the list's statement; see package filing.
+	statingMark = "stating"
 )
 
 // IsTentative reports whether the row's writer was Untried. Such a row may have a misspelt name.
 func (r Row) IsTentative() bool { return r.members()[tentativeMark] == true }
+
+// IsUsedWithoutStatement reports whether a release that states no names in the list has checked tokens under r's name.
+func (r Row) IsUsedWithoutStatement() bool {
+	return r.Issuer != "" && !r.IsTentative() && r.members()[statingMark] != true
+}
 
 func (r Row) isOfParent() bool { return r.members()[parentMark] == true }
 
@@ -69,6 +77,7 @@ func (r Row) settings() map[string]any {
 	members := r.members()
 	delete(members, tentativeMark)
 	delete(members, parentMark)
+	delete(members, statingMark)
 	return members
 }
 
@@ -79,7 +88,7 @@ func (r Row) withMembers(members map[string]any) Row {
 }
 
 func (r Row) withMark(mark string) Row {
-	members := r.settings()
+	members := r.members()
 	members[mark] = true
 	return r.withMembers(members)
 }
@@ -104,9 +113,7 @@ func (r Row) saysTheSame(other Row) bool {
 type Snapshot struct {
 	Rows []Row
 
-	// These fields describe the member that has read the rows, as it was before the read.
-	Fingerprints keys.Fingerprints
-	Standing     Standing
+	Fingerprints keys.Fingerprints // These are the secrets of the member that has read the rows.
 }
 
 // Reader is a member's access to the table. Its methods are safe for concurrent use.

@@ -12,7 +12,6 @@ const Unchecked Standing = -1
 
 const (
 	Untried Standing = iota // The member is a guard that has seen no token, and does not listen for followers.
-	Guest                   // The member has neither a name nor Protect, and its first token was a named application's.
 	Active                  // The member is any other guard.
 	Server                  // The member is "rescind serve".
 	Parent                  // A follower has connected to the member.
@@ -31,14 +30,22 @@ const (
 //
 //	standing  writes                             unless the table has
 //	Untried   own, marked as tentative           a row with its name, or any row if own has the default name
-//	Guest     the same as Untried
 //	Active    own, on top of the recorded row    a parent's row with its name, or one for which own may stand
 //	Server    own
 //	Parent    own, marked as a parent's
 func Next(own Row, standing Standing, table []Row) (Row, Verdict) {
+	row, verdict := next(own, standing, table)
+	recorded, _ := Find(table, own.Issuer)
+	if verdict == Write && !row.IsTentative() && !recorded.IsUsedWithoutStatement() {
+		row = row.withMark(statingMark)
+	}
+	return row, verdict
+}
+
+func next(own Row, standing Standing, table []Row) (Row, Verdict) {
 	recorded, isRecorded := Find(table, own.Issuer)
 	switch standing {
-	case Untried, Guest:
+	case Untried:
 		mayLackName := own.hasDefaultName() && len(table) > 0
 		if isRecorded || mayLackName {
 			return Row{}, Leave

@@ -68,7 +68,7 @@ func TestNext(t *testing.T) {
 		if c.recorded != none {
 			table = append(table, c.recorded)
 		}
-		if written, verdict := Next(c.own, c.standing, table); verdict != c.verdict || written != c.written {
+		if written, verdict := next(c.own, c.standing, table); verdict != c.verdict || written != c.written {
 			t.Errorf("%s: got %v and %+v, want %v and %+v", c.name, verdict, written, c.verdict, c.written)
 		}
 	}
@@ -91,6 +91,24 @@ func TestForFollowers(t *testing.T) {
 	} {
 		if got := slices.Sorted(maps.Keys(ForFollowers(c.table))); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyARowOfAnEarlierReleaseCountsAsUsedWithoutAStatement(t *testing.T) {
+	for _, c := range []struct {
+		table []Row
+		want  bool
+	}{
+		{table: nil},
+		{table: []Row{tentative}},
+		{table: []Row{login(`{"a":1,"stating":true}`)}},
+		{table: []Row{login(`{"a":1}`)}, want: true},
+	} {
+		for _, standing := range []Standing{Active, Server, Parent} {
+			if row, _ := Next(login(`{"a":2}`), standing, c.table); row.IsUsedWithoutStatement() != c.want {
+				t.Errorf("over %v, the standing %v writes %s", c.table, standing, row.Claims)
+			}
 		}
 	}
 }

@@ -13,6 +13,10 @@ const (
 	// compares revocations with that time instead of iat, so a refresh cannot escape a logout.
 	LoginClaim = "urn:rescind:login"
 
+	// TrialSession is the session of the token with which package sessions tests its settings. The program mints that
+	// token for itself, so the token shows nothing about the application's tokens.
+	TrialSession = "rescind-trial"
+
 	// RefreshPrefix begins every refresh token. No JWT begins like that.
 	RefreshPrefix = "rsn_"
 

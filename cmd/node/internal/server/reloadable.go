@@ -50,6 +50,7 @@ func (s *Service) prepareIssuers(c *config.Config) (func(), error) {
 		return nil, err
 	}
 
+	s.verifier.NameKeeper().Declare(c.Tokens.ChangeUntil)
 	var commit func()
 	if s.issuer == nil {
 		commit, err = s.verifier.PrepareIssuers(trusted)
