@@ -21,10 +21,11 @@ func (m *mismatchLog) writeError(w http.ResponseWriter, err error, realm string)
 	problem.WriteToUser(w, err, realm)
 }
 
-// noteWarnings logs each warning of a logout once. The audit log has the warnings of every logout.
+// noteWarnings logs each warning of a logout once. The audit log has the warnings of every logout. A script never
+// sees a token, and need not hear so.
 func (m *mismatchLog) noteWarnings(ctx context.Context, warnings []string) {
 	for _, warning := range warnings {
-		if m.isNew(warning) {
+		if warning != problem.NoTokenSeen && m.isNew(warning) {
 			m.log.WarnContext(ctx, "a logout may not have the intended effect", "warning", warning)
 		}
 	}

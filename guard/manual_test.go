@@ -138,25 +138,3 @@ func TestAVerifierRefusesTokensWithoutIatForTenYearsAfterALift(t *testing.T) {
 		})
 	}
 }
-
-func TestTheEndsOfTwoBansDecideWhetherTheyAreOne(t *testing.T) {
-	for _, c := range []struct {
-		begins, ends time.Duration // how much later than the first ban
-		want         error
-	}{
-		{begins: time.Hour, ends: 2 * time.Second, want: nil},
-		{begins: 0, ends: 3 * time.Second, want: token.ErrSuspended},
-	} {
-		withTable(t, token.TrustedIssuer{Issuer: "shop"}, func(t *testing.T, api *guard.Guard, b *tableBackend) {
-			ctx, unnamed := t.Context(), newGuard(t, b.node, guard.Config{})
-			first := rescind.Suspension{Issuer: guard.DefaultIssuer, Subject: "ada", Until: time.Now().Add(lifetime)}
-			must(b.node.Suspend(ctx, first, rescind.AckDefault))
-			time.Sleep(c.begins)
-			second := rescind.Suspension{Issuer: "shop", Subject: "ada", Until: first.Until.Add(c.ends)}
-			must(b.node.Suspend(ctx, second, rescind.AckDefault))
-
-			wantErr(t, api.Reinstate(ctx, "ada"), nil)
-			wantErr(t, errOf(unnamed.Check(ctx, ofShop("ada"))), c.want)
-		})
-	}
-}

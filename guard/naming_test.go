@@ -436,6 +436,7 @@ func TestAScriptSparesTheApplicationThatHasTheDefaultName(t *testing.T) {
 	withSharedList(t, func(l sharedList) {
 		other := l.start(withSecondSecret(guard.Config{}))
 		other.ban("eve")
+		time.Sleep(time.Minute) // Bans that end together count as copies.
 		shop := l.serve(declared(namedAs("shop")), "shop")
 		time.Sleep(2 * time.Minute)
 

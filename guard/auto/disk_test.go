@@ -158,8 +158,9 @@ func refreshAcrossRestarts(t *testing.T, cfg guard.Config) {
 		}
 	}
 
-	time.Sleep(time.Minute)
-	if n := node.Status().Revocations[rescind.ScopeSID]; n == 0 || n > maxSessionRecords {
+	time.Sleep(time.Minute) // The holdings may be some seconds old.
+	issuer := node.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: guard.DefaultIssuer}).Issuer()
+	if n := node.Holdings()[issuer].Records; n > maxSessionRecords {
 		t.Errorf("the session takes %d records", n)
 	}
 

@@ -223,7 +223,7 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 		severity: Critical,
 		when:     "This follower and its parent differ in the issuer's name, the user claim or the session claim.",
 		meaning:  "This follower does not find the parent's logouts and bans, so it accepts those tokens.",
-		do:       "Give this follower the parent's value. To change a name, roll it out to the followers first.",
+		do:       "Give this follower the parent's value. See docs/library/names.md.",
 	},
 	cluster.ReasonTokenSettings: {
 		severity: Warning,

@@ -1,7 +1,7 @@
 // Package issuerrow decides who may write a row of the table rescind_settings.
 //
 // A row says how an application names and dates the tokens of one issuer. A standby passes the rows on to its
-// followers, and scripts and commands file their logouts by them. A service that drops a setting has the same
+// followers, and scripts and commands take their names from them. A service that drops a setting has the same
 // configuration as a script that omits it, so the rules never ask what kind of program a writer is. They depend on what
 // the writer has done; see [Standing] and [Next].
 //
