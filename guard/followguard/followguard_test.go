@@ -187,17 +187,17 @@ func TestOpenComparesNames(t *testing.T) {
 		"any iss":            {parent: issuer("auth")},
 		"an own alias":       {own: issuer("auth", "app")},
 		"an own user claim":  {own: guard.Config{UserClaim: "uid"}},
-		"another issuer":     {own: issuer("auth"), want: `"auth" here, but the parent files logouts under "app"`},
-		"the parent's alias": {parent: issuer("new", "auth"), own: issuer("auth"), want: `under "new"`},
-		"any iss, renamed":   {parent: issuer("new", "auth"), want: `under "new"`},
-		"another user claim": {parent: guard.Config{UserClaim: "uid"}, want: `"sub" here, but "uid"`},
+		"another issuer":     {own: issuer("auth"), want: `"auth" is new to this list, which files logouts under "app"`},
+		"the parent's alias": {parent: issuer("new", "auth"), own: issuer("auth"), want: `under the name "new"`},
+		"any iss, renamed":   {parent: issuer("new", "auth")},
+		"another user claim": {parent: guard.Config{UserClaim: "uid"}, want: `use "uid"`},
 		"another session claim": {
 			parent: guard.Config{Issuer: token.TrustedIssuer{SessionClaim: "device"}},
-			want:   `"sid" here, but "device"`,
+			want:   `use "device"`,
 		},
 		"a prefix": {
 			parent: guard.Config{Issuer: token.TrustedIssuer{SubjectPrefixClaim: "tenant"}},
-			want:   `"" here, but "tenant"`,
+			want:   `use "tenant"`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
