@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -32,13 +33,21 @@ func (a app) protectedRequest(raw string) func() {
 	}
 }
 
+// allocationsOf first lets the guard's goroutines finish what the first request starts, because AllocsPerRun counts
+// the allocations of the whole process.
+func allocationsOf(request func()) float64 {
+	request()
+	synctest.Wait()
+	return testing.AllocsPerRun(100, request)
+}
+
 func TestRequestAllocatesNoMoreThanWithAnOwnToken(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		a := newApp(t, sessions.Config{})
 		wantNil(t, a.ForceRefresh(t.Context(), "bob")) // Checks skip that lookup while the list has no such record.
 
-		own := testing.AllocsPerRun(100, a.protectedRequest(ownToken("ada")))
-		ofSession := testing.AllocsPerRun(100, a.protectedRequest(a.login("ada").AccessToken))
+		own := allocationsOf(a.protectedRequest(ownToken("ada")))
+		ofSession := allocationsOf(a.protectedRequest(a.login("ada").AccessToken))
 		if ofSession > own {
 			t.Errorf("a request allocates %v times, and %v times with the application's own token", ofSession, own)
 		}
