@@ -10,15 +10,15 @@ import (
 var errURLs = errors.New("nats.url is malformed; write nats://host:port (or tls, ws, wss), separate several " +
 	"with commas, and percent-encode special characters in a password or a token (in Go: cluster.Config.NATS.URL)")
 
-// ParseURLs parses the addresses of servers, and gives the scheme nats to each one that has none. It refuses a list in
-// which the client could take a part of a login for an address, because the client's errors quote addresses. The error
-// quotes nothing.
+// ParseURLs parses the addresses of servers, and gives each one a scheme if it has none. It refuses a list in which the
+// client could take a part of a login for an address, because the client's errors quote addresses. The error quotes
+// nothing.
 func ParseURLs(list []string) ([]*url.URL, error) {
 	var urls []*url.URL
 	for _, text := range list {
 		hasScheme := strings.Contains(text, "://")
 		if !hasScheme {
-			text = "nats://" + text
+			text = defaultScheme(urls) + "://" + text
 		}
 
 		u, err := url.Parse(text)
@@ -31,6 +31,15 @@ func ParseURLs(list []string) ([]*url.URL, error) {
 		urls = append(urls, u)
 	}
 	return urls, nil
+}
+
+// defaultScheme returns the scheme of an address that follows earlier. The client connects to all servers by WebSocket
+// or to none, and the first address decides.
+func defaultScheme(earlier []*url.URL) string {
+	if len(earlier) > 0 && slices.Contains([]string{"ws", "wss"}, earlier[0].Scheme) {
+		return earlier[0].Scheme
+	}
+	return "nats"
 }
 
 // isServer reports whether u names a server, and has no rest of a login that a "/", "?" or "#" has cut in two.

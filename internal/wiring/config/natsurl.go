@@ -22,7 +22,7 @@ func showNATSURLs(list string) string {
 	return strings.Join(urls, ",")
 }
 
-// parseNATSURLs checks a list of URLs, and gives the scheme nats to each one that has none.
+// parseNATSURLs checks a list of URLs, and gives each one a scheme if it has none.
 func parseNATSURLs(list string) (string, error) {
 	want := "nats://host:port (or tls, ws, wss), several separated by commas"
 	if strings.Contains(list, "@") {
@@ -38,7 +38,7 @@ func parseNATSURLs(list string) (string, error) {
 
 	for i, text := range texts {
 		if !strings.Contains(text, "://") {
-			texts[i] = "nats://" + text
+			texts[i] = urls[i].Scheme + "://" + text
 		}
 	}
 	return strings.Join(texts, ","), nil

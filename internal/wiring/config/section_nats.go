@@ -25,8 +25,9 @@ type NATS struct {
 func natsRows(c *Config) []setting {
 	return []setting{
 		row("nats.url", "", natsURLs(&c.NATS.URL),
-			"comma-separated URLs of NATS servers, each host:port or nats://host:port (or tls, ws, wss); user:password@ or "+
-				"token@ may precede the host, and is never printed; if unset, no external NATS server is used", perNode),
+			"comma-separated URLs of NATS servers, each host:port or nats://host:port (or tls, ws, wss); if the first has "+
+				"ws or wss, so has each without a scheme; user:password@ or token@ may precede the host, and is never "+
+				"printed; if unset, no external NATS server is used", perNode),
 		row("nats.embedded", "false", embedded(&c.NATS.Embedded),
 			"run a NATS server in this process: false, the host:port to listen on, or true to listen on the address in "+
 				"nats.url (127.0.0.1:4222 if that is unset)", perNode, notAuto),
