@@ -148,7 +148,7 @@ func TestMisplacedDatabase(t *testing.T) {
 	t.Parallel()
 	db := closing(t, sql.OpenDB(sqlite{}))
 	for variable, want := range map[string]string{
-		"RESCIND_GOSSIP_OFF=true":            "in place of SQLite, set RESCIND_DATA_DIR",
+		"RESCIND_GOSSIP_OFF=true":            "in place of SQLite, set RESCIND_DATA_DIR and RESCIND_CLUSTER_ALONE=true",
 		"RESCIND_CLUSTER_KEY=":               "remove guard.Config.DB, and open the guard with package rescind/guard/auto",
 		"RESCIND_STORE_KIND=jetstream":       "remove guard.Config.DB",
 		"RESCIND_STORE_KIND=memory":          "remove guard.Config.DB",

@@ -62,6 +62,27 @@ func TestAVariableThatNeedsAutoNamesThatImport(t *testing.T) {
 	}
 }
 
+func TestFirstErrorNamesAllThatALaptopNeeds(t *testing.T) {
+	withDir := map[string]string{"RESCIND_DATA_DIR": filepath.Join(t.TempDir(), "data")}
+	for name, c := range map[string]struct {
+		variables map[string]string
+		db        *sql.DB
+	}{
+		"nothing":                    {},
+		"a directory":                {variables: withDir},
+		"a directory and a database": {variables: withDir, db: new(sql.DB)},
+	} {
+		cfg := configWith(c.variables)
+		cfg.DB = c.db
+		_, err := gossipguard.Open(t.Context(), cfg)
+		for _, want := range []string{"RESCIND_DATA_DIR", "RESCIND_CLUSTER_ALONE=true", "rescind/guard/auto"} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("with %s, the error does not say %q: %v", name, want, err)
+			}
+		}
+	}
+}
+
 func TestStrictOneTimeTokensInMemoryNeedAuto(t *testing.T) {
 	_, err := gossipguard.Open(t.Context(), configWith(map[string]string{"RESCIND_ONE_TIME_STRICT": "true"}))
 	if err == nil || !strings.Contains(err.Error(), "rescind/guard/auto") {

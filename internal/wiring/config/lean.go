@@ -2,6 +2,8 @@ package config
 
 // This file holds what package guard/gossipguard cannot do and package guard/auto can; see Loader.Lean.
 
+import "slices"
+
 // importAuto is the advice for each setting that only package auto supports.
 const importAuto = "open the guard with package rescind/guard/auto"
 
@@ -10,11 +12,23 @@ const importAuto = "open the guard with package rescind/guard/auto"
 func (r *reading) refuseWhatNeedsAuto(c *Config) (hasRefused bool) {
 	for _, s := range r.settings {
 		if part := c.partOfAuto(s); part != "" && r.given(s.Key) && r.parsed(s.Key) {
-			r.refuse(s.Key, "remove it, or "+importAuto+": gossipguard has no "+part)
+			cure := importAuto
+			if s.Key == dataDirKey && r.wouldBeAlone() {
+				cure += andAlone
+			}
+			r.refuse(s.Key, "remove it, or "+cure+": gossipguard has no "+part)
 			hasRefused = true
 		}
 	}
 	return hasRefused
+}
+
+// andAlone completes the advice to use a data directory, if the replica would not start without cluster.alone.
+const andAlone = ", and set RESCIND_CLUSTER_ALONE=true if no second replica ever runs"
+
+// wouldBeAlone reports whether the settings name no peers, and do not say that this is intended.
+func (r *reading) wouldBeAlone() bool {
+	return !slices.ContainsFunc([]string{"cluster.alone", "gossip.join", "nats.url", "cluster.follow"}, r.given)
 }
 
 // partOfAuto names the part of package guard/auto that the value of s needs, or returns "".

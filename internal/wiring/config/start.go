@@ -72,8 +72,20 @@ func (r *reading) requireAlone(c *Config, environ []string) {
 	case !c.Cluster.Alone:
 		r.refuse("cluster.alone", "this node looks for no other node, so a logout here would hold nowhere else. Set "+
 			database+", or "+KeyVariable+" with gossip.join or nats.url, or if no second node ever runs, set "+
-			"RESCIND_CLUSTER_ALONE=true")
+			"RESCIND_CLUSTER_ALONE=true"+c.adviceToKeepLogins())
 	}
+}
+
+// adviceToKeepLogins returns what a single replica in memory needs besides cluster.alone, as on a developer's machine.
+func (c *Config) adviceToKeepLogins() string {
+	if !c.auto || !c.InMemory() {
+		return ""
+	}
+	advice := "; each restart then logs all users out, unless you also set " + envName(dataDirKey)
+	if c.isLean {
+		advice += " and " + importAuto
+	}
+	return advice
 }
 
 // preforkMarks are what Fiber and fasthttp add to the environment of each process that their prefork starts.

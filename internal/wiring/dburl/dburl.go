@@ -44,8 +44,8 @@ type URL struct {
 var (
 	errForm = errors.New("a URL such as postgres://user:password@host/name or mysql://user:password@host/name; " +
 		"percent-encode special characters in the password")
-	errSQLite = errors.New("PostgreSQL, MySQL or MariaDB; in place of SQLite, set store.kind to disk and " +
-		"RESCIND_DATA_DIR to a directory")
+	errSQLite = errors.New("PostgreSQL, MySQL or MariaDB; in place of SQLite, set store.kind to disk, " +
+		"RESCIND_DATA_DIR to a directory, and RESCIND_CLUSTER_ALONE=true for a single node")
 	errUnexpanded = errors.New("the URL itself; the value refers to a variable that nothing has expanded")
 	errComment    = errors.New("the URL alone; remove the comment")
 	errNamed      = errors.New("the URL alone; remove the name before it, such as DATABASE_URL=")
