@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -39,6 +40,8 @@ type listCreator struct {
 	isLastToWait  bool           // Only listCreator still keeps the node unready.
 	waitsUntil    time.Duration  // The wait for the start time ends by then, even if the wall clock stands still.
 	startInMemory rescind.Millis // This was the start time of the list in memory at the latest call of correct.
+
+	hasReportedLate bool // See reportLate.
 }
 
 func newListCreator(l *loop, r *replica.Replica, stored storedState, log *slog.Logger) *listCreator {
@@ -121,9 +124,25 @@ func (c *listCreator) correct(startInMemory rescind.Millis) {
 	case creation.Start == before && startInMemory < before:
 		creation.Start = startInMemory
 	default:
+		c.reportLate(cmp.Or(creation.Start, startInMemory))
 		return
 	}
 	c.write(c.replica.CreationRecord(creation))
+}
+
+// reportLate warns once if the list has started after Config.EmptyUntil, and may still refuse tokens for their age.
+func (c *listCreator) reportLate(start rescind.Millis) {
+	isLate := !c.cfg.EmptyUntil.IsZero() && start > recordfmt.Always && !c.isWaived(start)
+	if !isLate || c.hasReportedLate {
+		return
+	}
+	c.hasReportedLate = true
+
+	if c.cfg.Now().Before(start.Time().Add(c.cfg.MaxLifetime)) {
+		c.log.Warn("the time in store.empty-until had passed when the revocation list started, so older tokens are refused",
+			"cure", "at a first deployment, set a future time, and restart one replica; otherwise remove the setting",
+			"until", c.cfg.EmptyUntil, "start", start.Time())
+	}
 }
 
 // holdsBack reports whether a starting node with a store must stay unready, although its backend is ready. A token

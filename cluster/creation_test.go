@@ -261,6 +261,34 @@ func TestEmptyUntilKeepsUsersLoggedIn(t *testing.T) {
 	})
 }
 
+func TestLogSaysThatEmptyUntilHasPassed(t *testing.T) {
+	const warning = "store.empty-until had passed"
+	test := func(t *testing.T, open func(...func(*Config)) *Node) {
+		var log warningLog
+		older, until := minted("older"), time.Now().Add(time.Minute)
+		time.Sleep(10 * time.Minute)
+
+		n := open(func(c *Config) { c.EmptyUntil = until }, func(c *Config) { c.Logger = log.logger() })
+		wantVerdict(t, n, older, rescind.Predated)
+		time.Sleep(time.Minute)
+		if logged := log.take(); strings.Count(logged, warning) != 1 {
+			t.Errorf("want %q once in the log:\n%s", warning, logged)
+		}
+		n.Close()
+
+		n = open(emptyForAnHour, func(c *Config) { c.Logger = log.logger() })
+		wantVerdict(t, n, older, rescind.Valid)
+		if logged := log.take(); strings.Contains(logged, warning) {
+			t.Errorf("the time has not passed, but the log has:\n%s", logged)
+		}
+	}
+
+	eachLosableStore(t, func(t *testing.T, s losableStore) { test(t, s.open) })
+	runInVirtualTime(t, "memory", func(t *testing.T) {
+		test(t, losableStore{t: t, config: func() Config { return Config{Memory: &Memory{}} }}.open)
+	})
+}
+
 func TestEmptyUntilRemovesTheStartTimeOfAnotherFounder(t *testing.T) {
 	eachLosableStore(t, func(t *testing.T, s losableStore) {
 		older := minted("older")

@@ -150,14 +150,17 @@ var errPredatedNoIat = refuseClaim(ErrPredated, "revocation", "iat",
 // logNoIatEvery limits a warning whose cause clients can repeat at will.
 const logNoIatEvery = time.Minute
 
+// lateEmptyUntil covers both causes, because a verifier does not know its node's settings.
+const lateEmptyUntil = "store.empty-until (RESCIND_STORE_EMPTY_UNTIL) is not set, or its time had passed when the " +
+	"list started; only for a first deployment, set it to a future time, and restart one replica"
+
 // predatedError returns the error for a token that the Checker has found to be rescind.Predated.
 func (v *Verifier) predatedError(t *Verified) error {
 	if t.hasIat {
 		// Warn here and not when the list starts, because only an older token shows that users are affected.
 		if seen := &t.issuer.seen.predated; !seen.Load() && !seen.Swap(true) {
-			v.config.Logger.Warn("refused a token that is older than the revocation list, so its user must log in again. "+
-				"store.empty-until (RESCIND_STORE_EMPTY_UNTIL) prevents that, but is only for a first deployment: after the "+
-				"loss of a list it undoes logouts, and suspensions must be repeated",
+			v.config.Logger.Warn("refused a token that is older than the revocation list, so its user must log in again; "+
+				lateEmptyUntil+"; after the loss of a list, that setting undoes logouts, and suspensions must be repeated",
 				"iss", t.Token.Issuer)
 		}
 		return errPredated
@@ -165,8 +168,7 @@ func (v *Verifier) predatedError(t *Verified) error {
 	now, next := rescind.MillisOf(v.config.Now()), v.nextNoIatLog.Load()
 	if int64(now) >= next && v.nextNoIatLog.CompareAndSwap(next, int64(now.Add(logNoIatEvery))) {
 		v.config.Logger.Warn("refused a token without iat, which counts as issued before the revocation list was "+
-			"started, although it may come from a new login; add iat to the tokens, or at a first deployment set "+
-			"store.empty-until", "iss", t.Token.Issuer)
+			"started, although it may come from a new login; add iat to the tokens; "+lateEmptyUntil, "iss", t.Token.Issuer)
 	}
 	return errPredatedNoIat
 }

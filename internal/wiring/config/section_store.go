@@ -50,9 +50,9 @@ func storeRows(c *Config) []setting {
 			"file with the URL of the database, instead of store.url; each new connection reads the file, so the login "+
 				"can change without a restart", perNode, notAuto),
 		row("store.empty-until", "", emptyUntil(&c.Store.EmptyUntil),
-			"only for the first deployment: a time in RFC 3339 form, minutes after the rollout and at most seven days "+
-				"ahead; a list that has started before then accepts the tokens that already exist, so after the loss of a "+
-				"list this setting undoes logouts"),
+			"only for the first deployment: a time in RFC 3339 form, days after the rollout (in memory, minutes) and "+
+				"at most seven days ahead; a list that has started before then accepts the tokens that already exist, so "+
+				"after the loss of a list this setting undoes logouts"),
 		row("store.stream", "", text(&c.Store.Stream, optional(settingtext.Name)),
 			"name of the JetStream stream; the default is rescind-log- followed by cluster.name", ofStream),
 		row("store.domain", "", text(&c.Store.Domain, optional(settingtext.Name)),
