@@ -31,6 +31,19 @@ var inFields = func() *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }()
 
+// placesInFields replaces the advice for a token in a place that is not read. That advice names the server's settings,
+// with which a guard does not start.
+var placesInFields = strings.NewReplacer(
+	"add it to checks.token-schemes, or in Go to FromAuthorization",
+	`list your clients' schemes in guard.Config.TokenFrom, as in token.FromAuthorization("Token", "Bearer")`,
+	"add it to checks.token-schemes, or in Go to Schemes", "add it to token.Schemes in guard.Config.TokenFrom",
+	"add Authorization to checks.token-headers, or in Go to TokenFrom with FromHeader",
+	`add token.FromHeader("Authorization") to guard.Config.TokenFrom`,
+	"add it to checks.token-headers, or in Go to TokenFrom", "add token.FromHeader to guard.Config.TokenFrom",
+	"name it in checks.token-cookie, or in Go add it to TokenFrom", "add token.FromCookie to guard.Config.TokenFrom",
+	"name it in checks.token-query, or in Go add it to TokenFrom", "add token.FromQuery to guard.Config.TokenFrom",
+)
+
 // errorInFields applies inFields to the text of an error.
 type errorInFields struct{ error }
 

@@ -11,14 +11,22 @@ import (
 // advice for the developer. The log gets what the answer leaves out. Clients can repeat a cause at will, so each cause
 // is logged once.
 func (m *mismatchLog) writeError(w http.ResponseWriter, err error, realm string) {
-	if _, withheld := problem.DescribeToUser(err); withheld {
-		kind := problem.Of(err)
-		if m.isNew(kind.Name + ": " + problem.Advice(err)) {
-			_, detail := problem.Describe(err)
-			m.log.Warn("refused a request", "status", kind.Status, "detail", detail, "error", err)
-		}
-	}
+	m.noteWithheld(err)
 	problem.WriteToUser(w, err, realm)
+}
+
+// noteWithheld logs what the answer to err leaves out, once for each cause.
+func (m *mismatchLog) noteWithheld(err error) {
+	if _, withheld := problem.DescribeToUser(err); !withheld {
+		return
+	}
+
+	kind := problem.Of(err)
+	if m.isNew(kind.Name + ": " + problem.Advice(err)) {
+		_, detail := problem.Describe(err)
+		m.log.Warn("refused a request", "status", kind.Status, "detail", placesInFields.Replace(detail),
+			"error", placesInFields.Replace(err.Error()))
+	}
 }
 
 // noteWarnings logs each warning of a logout once. The audit log has the warnings of every logout.

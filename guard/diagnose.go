@@ -14,19 +14,23 @@ var errNoKey = errors.New("guard: this guard has Config.OwnParser and no key, so
 var errHasScheme = &token.Error{
 	Check:  "form",
 	Err:    token.ErrMalformed,
-	Reason: "the token starts with the word Bearer",
-	Advice: "pass only the token; token.Bearer takes it from a request's Authorization header",
+	Reason: "the token starts with the word Bearer, or with another scheme",
+	Advice: "pass only the token; token.Bearer or token.FromAuthorization takes it from a request's header",
 }
 
 // explain returns err, or an equivalent error whose advice suits a program with a guard.
 func (g *Guard) explain(raw string, err error) error {
-	scheme, _, _ := strings.Cut(raw, " ")
+	scheme, rest, _ := strings.Cut(raw, " ")
+	hasScheme := strings.EqualFold(scheme, "Bearer") || strings.HasPrefix(rest, "eyJ") // the start of a JWT
 	switch {
 	case g.keyless && raw != "":
 		g.mismatches.warn(errNoKey.Error())
 		return errNoKey
-	case errors.Is(err, token.ErrMalformed) && strings.EqualFold(scheme, "Bearer"):
+	case errors.Is(err, token.ErrMalformed) && hasScheme:
 		return errHasScheme
+	case errors.Is(err, token.ErrNoToken), errors.Is(err, token.ErrRequest):
+		// A framework's own error handler would not log where the token is.
+		g.mismatches.noteWithheld(err)
 	}
 	return advise(g.explainUndated(raw, err))
 }

@@ -4,14 +4,19 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
+	"time"
 
 	"rescind"
 	"rescind/cluster"
 	"rescind/guard"
 	"rescind/internal/testing/fixtures"
+	"rescind/rescindtest"
 	"rescind/token"
 )
 
@@ -71,5 +76,76 @@ func TestLargestToken(t *testing.T) {
 		want(t, call(me(g), "/", largest), 200, "")
 		want(t, call(g.Logout, "/", largest), 200, "")
 		want(t, call(me(g), "/", largest), 401, "revoked")
+	})
+}
+
+func TestLogNamesTheCureForAnUnreadToken(t *testing.T) {
+	raw := mint(claims{"sub": "ada", "sid": "a"})
+	for name, c := range map[string]struct {
+		target string
+		header http.Header
+		reads  token.Extractor // Bearer is the default.
+		advice string
+		cure   token.Extractor
+	}{
+		"another scheme": {
+			header: http.Header{"Authorization": {"Token " + raw}},
+			advice: `token.FromAuthorization("Token", "Bearer")`, cure: token.FromAuthorization("Token", "Bearer"),
+		},
+		"no scheme": {
+			header: http.Header{"Authorization": {raw}},
+			advice: `token.FromHeader("Authorization")`, cure: token.FromHeader("Authorization"),
+		},
+		"another header": {
+			header: http.Header{"X-Token": {raw}}, advice: "token.FromHeader", cure: token.FromHeader("X-Token"),
+		},
+		"another scheme in a header": {
+			header: http.Header{"X-Token": {"JWT " + raw}}, reads: token.Schemes{}.FromHeader("X-Token"),
+			advice: "token.Schemes", cure: token.Schemes{"JWT"}.FromHeader("X-Token"),
+		},
+		"a cookie": {
+			header: http.Header{"Cookie": {"jwt=" + raw}}, advice: "token.FromCookie", cure: token.FromCookie("jwt"),
+		},
+		"the query": {target: "?jwt=" + raw, advice: "token.FromQuery", cure: token.FromQuery("jwt")},
+	} {
+		// A framework's recipe answers errors itself.
+		ownAnswer := token.ErrorHandler(func(w http.ResponseWriter, _ *http.Request, err error) {
+			w.WriteHeader(token.Status(err))
+		})
+		routes := map[string]func(*guard.Guard) http.Handler{
+			"Protect": func(g *guard.Guard) http.Handler { return me(g) },
+			"Logout":  func(g *guard.Guard) http.Handler { return http.HandlerFunc(g.Logout) },
+			"recipe":  func(g *guard.Guard) http.Handler { return g.Middleware(ownAnswer)(me(g)) },
+		}
+		for routeName, route := range routes {
+			t.Run(name+"/"+routeName, func(t *testing.T) {
+				send := func(place token.Extractor) (status int, logged string) {
+					var log bytes.Buffer
+					cfg := guard.Config{Logger: slog.New(slog.NewJSONHandler(&log, nil))}
+					if place != nil {
+						cfg.TokenFrom = []token.Extractor{place}
+					}
+					r, w := httptest.NewRequest(http.MethodPost, "/"+c.target, nil), httptest.NewRecorder()
+					maps.Copy(r.Header, c.header)
+					route(newGuard(t, rescindtest.NewNode(time.Now), cfg)).ServeHTTP(w, r)
+					return w.Code, strings.ReplaceAll(log.String(), `\"`, `"`)
+				}
+
+				_, logged := send(c.reads)
+				namesCure := strings.Contains(logged, c.advice) && strings.Contains(logged, "guard.Config.TokenFrom")
+				if !namesCure || strings.Contains(logged, "checks.token") {
+					t.Errorf("want %s in TokenFrom, and no setting of the server, in the log: %s", c.advice, logged)
+				}
+				if status, _ := send(c.cure); status != http.StatusOK {
+					t.Errorf("after the cure the status is %d, want 200", status)
+				}
+			})
+		}
+	}
+}
+
+func TestCheckNamesASchemeBeforeTheToken(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		wantText(t, errOf(g.Check(t.Context(), "Token "+mint(claims{"sub": "ada"}))), "another scheme")
 	})
 }
