@@ -2,6 +2,7 @@ package guard_test
 
 import (
 	"bytes"
+	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
@@ -24,7 +25,7 @@ import (
 	"rescind/token"
 )
 
-// These tests follow the advice of docs/library/add-logout.md.
+// These tests follow the advice of docs/library/add-logout.md and docs/library/first-rollout.md.
 
 func TestSharedSecretBecomesTheRefreshSecret(t *testing.T) {
 	shared := slices.Concat([]byte("old "), secret)
@@ -53,10 +54,63 @@ func TestRepeatOfAnExistingRefreshTokenCannotOutliveItsSuccessorsLogout(t *testi
 		old := mint(claims{"sub": "ada", "Type": "refresh"})
 		renew := func() string {
 			wantErr(t, errOf(g.Rotate(t.Context(), old)), nil)
-			return mint(claims{"sub": "ada", "sid": fmt.Sprintf("%x", sha256.Sum256([]byte(old))), "jti": rand.Text()})
+			return successorOf(old)
 		}
-		want(t, call(g.Logout, "/", renew()), http.StatusOK, "")
-		want(t, call(me(g), "/", renew()), http.StatusUnauthorized, "revoked")
+		first, repeat := renew(), renew()
+		want(t, call(g.Logout, "/", first), http.StatusOK, "")
+		want(t, call(me(g), "/", repeat), http.StatusUnauthorized, "revoked")
+		wantErr(t, errOf(g.Rotate(t.Context(), old)), token.ErrRevoked)
+	})
+}
+
+func successorOf(old string) string {
+	return mint(claims{"sub": "ada", "sid": fmt.Sprintf("%x", sha256.Sum256([]byte(old))), "jti": rand.Text()})
+}
+
+func TestOldTokenEndsWithItsSuccessor(t *testing.T) {
+	for name, c := range map[string]struct {
+		cfg guard.Config
+		old claims
+	}{
+		"plain":      {old: claims{"sub": "ada"}},
+		"with a jti": {old: claims{"sub": "ada", "jti": "old"}},
+		"with iss":   {old: claims{"sub": "ada", "iss": "shop"}},
+		"only id":    {old: claims{"id": 7, "iat": nil}, cfg: guard.Config{UserClaim: "id"}},
+
+		"another claim for the session": {
+			old: claims{"sub": "ada"}, cfg: guard.Config{Issuer: token.TrustedIssuer{SessionClaim: "login"}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withGuard(t, c.cfg, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+				old := mint(c.old)
+				time.Sleep(time.Second)
+				otherDevice := mint(c.old)
+				stream, cancel := g.UntilLogout(t.Context(), must(g.Check(t.Context(), old)))
+				defer cancel()
+
+				want(t, call(g.Logout, "/", successorOf(old)), http.StatusOK, "")
+				want(t, call(me(g), "/", old), http.StatusUnauthorized, "revoked")
+				want(t, call(me(g), "/", otherDevice), http.StatusOK, "")
+				isOfSession := func(f token.Finding) bool { return f.Covers && f.Name == "sid (successor)" }
+				if why := g.Verifier().Report().Explain(old); !slices.ContainsFunc(why.Findings, isOfSession) {
+					t.Errorf("the explanation does not name the successor's session: %+v", why.Findings)
+				}
+				<-stream.Done()
+				wantErr(t, context.Cause(stream), token.ErrRevoked)
+
+				// The ended token may be a stolen one, so it cannot end later logins.
+				want(t, call(g.LogoutEverywhere, "/", old), http.StatusForbidden, "")
+			})
+		})
+	}
+}
+
+func TestOldTokensLogoutSparesItsSuccessor(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		old := mint(claims{"sub": "ada"})
+		want(t, call(g.Logout, "/", old), http.StatusOK, "")
+		want(t, call(me(g), "/", successorOf(old)), http.StatusOK, "ada")
 	})
 }
 

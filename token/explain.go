@@ -219,7 +219,12 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 	if half, ended := t.endedAsOther(v.config.Checker); ended {
 		findings = append(findings, name{half, findingLogin, true}.lookUp(explainer)...)
 	}
-	return findings
+
+	// Few tokens without a session have a successor, so that name is listed only if it has a record.
+	return slices.DeleteFunc(findings, func(f Finding) bool {
+		isOfSuccessor := t.Token.Session == "" && f.Scope == rescind.ScopeSID && f.key.ID != ""
+		return isOfSuccessor && !f.Held
+	})
 }
 
 // lookUp returns the findings that an explanation lists for n, which is one of the names of a token.
@@ -318,7 +323,7 @@ type SubjectStatus struct {
 const earliestCutoff = rescind.Millis(time.Second / time.Millisecond)
 
 // ExplainSubject looks a user up under each name by which checks would. The error matches ErrNotReady or ErrStale if
-// a check could not decide either. Like Explain, it is meant for diagnosis.
+// a check could not decide either. It does no I/O.
 func (rep Reporter) ExplainSubject(issuer, subject string) (SubjectStatus, error) {
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}
 	if err := key.Validate(); err != nil {
@@ -328,10 +333,9 @@ func (rep Reporter) ExplainSubject(issuer, subject string) (SubjectStatus, error
 	if !explainer.Has(nodeapi.HasExplain) {
 		return SubjectStatus{}, errors.New("token: the Checker lacks the method Explain")
 	}
-	keys := rep.v.Planner().Names(key)
-	if t := rep.v.trust.Load().names.find(issuer); t != nil && t.withoutPrefix(subject) != subject {
-		key.ID = t.withoutPrefix(subject)
-		keys = append(keys, rep.v.Planner().Names(key)...)
+	keys := []rescind.Key{key}
+	if t := rep.v.trust.Load().names.find(issuer); t != nil {
+		keys = rep.v.keysOfUser(t, issuer, subject)
 	}
 	// The verdict comes first, so that the records below are read from a list that has been loaded.
 	now := rescind.MillisOf(rep.v.config.Now())
@@ -353,6 +357,36 @@ func (rep Reporter) ExplainSubject(issuer, subject string) (SubjectStatus, error
 		}
 	}
 	return s, nil
+}
+
+// keysOfUser returns the names under which a check looks up a token of user, as far as they are known without that
+// token. iss is a name of t. The first key has the name of t's entry.
+func (v *Verifier) keysOfUser(t *trusted, iss, user string) (keys []rescind.Key) {
+	issuers := t.issuerNamesWith(iss)
+	if iss == t.Issuer { // The caller means the whole entry, whichever iss a token has.
+		issuers = slices.Concat(issuers, t.coveredNames.added())
+	}
+
+	bare := t.withoutPrefix(user)
+	subjects := []string{user, bare}
+	hasStandIn := t.SubjectPrefixClaim != "" && bare == user
+	if link := v.recent.link(t, user); link != nil {
+		hasStandIn = hasStandIn || link.onlySub
+		if link.sub != "" {
+			subjects = append(subjects, link.sub, t.withoutPrefix(link.sub))
+		}
+	}
+	subjects = slices.Compact(subjects)
+
+	for _, issuer := range issuers {
+		for _, subject := range subjects {
+			keys = append(keys, rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer.name, ID: subject})
+		}
+		if hasStandIn {
+			keys = append(keys, rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer.standIn, ID: user})
+		}
+	}
+	return keys
 }
 
 // Why describes s in sentences.

@@ -86,7 +86,7 @@ func TestIdleStreamsCostNoChecks(t *testing.T) {
 		for i := range streams {
 			// A client chooses its limit, so it must not be able to cause a question per stream.
 			limit := Freshness{MaxStaleness: time.Duration(i%100) * time.Second}
-			raw := signHS(hsHeader, payload(fmt.Sprintf(`"jti":"%d"`, i)))
+			raw := signHS(hsHeader, payload(fmt.Sprintf(`"jti":"%d","sid":"s"`, i)))
 			all = append(all, openStream(t, must(v.VerifyFresh(t.Context(), raw, limit))))
 		}
 		count := func(when string, wantChecks, maxProbes int64) {

@@ -102,7 +102,7 @@ func TestMiddlewareEndsWithToken(t *testing.T) {
 func TestUntilRevokedWatchesEveryName(t *testing.T) {
 	w := new(watcher)
 	v := newVerifier(t, nil, nil, hsIssuer())
-	verified, err := v.Verify(signHS(hsHeader, payload(`"client_id":"app","urn:rescind:client_session":true`)))
+	verified, err := v.Verify(signHS(hsHeader, payload(`"sid":"s","client_id":"app","urn:rescind:client_session":true`)))
 	if err != nil {
 		t.Fatal(err)
 	}

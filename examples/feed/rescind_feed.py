@@ -243,7 +243,7 @@ class Token:
     """The names under which a token can be revoked: see "Checks" in the page. Raises Malformed."""
 
     def __init__(self, issuer: Issuer, header: Mapping[str, Any], claims: Mapping[str, Any],
-                 derived_id: str, kid: str) -> None:
+                 derived_id: str, kid: str, text: str) -> None:
         self._issuer = issuer
         self._header = header
         self._claims = claims
@@ -263,6 +263,7 @@ class Token:
         subject = configured_claim(claims, issuer.subject_claim, lenient)
         prefix = configured_claim(claims, issuer.subject_prefix_claim, lenient).replace("%", "%25").replace(":", "%3A")
         self._session = session or self._standard["sid"]
+        self._successor = "" if self._session else hashlib.sha256(text.encode()).hexdigest()
         self._client = client or self._standard["client_id"]
         self._subjects = {subject, self._standard["sub"]} - {""}
         self._user, self._sub = (f"{prefix}:{name}" if name and issuer.subject_prefix_claim and (prefix or ":" in name)
@@ -323,7 +324,7 @@ class Token:
 
     def names(self) -> list[Name]:
         """Returns the token's names. A record under any one of them can revoke the token."""
-        values = {*self._standard.items(), ("sid", self._session), ("client_id", self._client)}
+        values = {*self._standard.items(), ("sid", self._session or self._successor), ("client_id", self._client)}
         values.update(("sub", name) for name in self._subjects)
         subjects = [name.encode() for name in self._subjects] or [b""]
         if self._claims.get("urn:rescind:client_session") is True:
@@ -464,6 +465,7 @@ class Feed:
 
         The caller must have verified the token's signature and times, and that it is an access token.
         kid names the key that verified the signature, and matters if the token's header names no key.
+        An encrypted token without a session does not end with its successor, which is named after the outer text.
         Raises NotReady until everything has been read.
         """
         parts = token.split(".")
@@ -475,7 +477,7 @@ class Feed:
 
         ready = self.ready.is_set()  # before the look-ups, which could otherwise miss the first records
         try:
-            parsed = Token(self._issuer_of(claims), header, claims, derived_id, kid)
+            parsed = Token(self._issuer_of(claims), header, claims, derived_id, kid, token)
             if self._lifetime is not None and parsed.outlives_revocations(self._lifetime):
                 return True
         except Malformed:

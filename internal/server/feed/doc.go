@@ -93,7 +93,8 @@
 // a NUL, "sha256:", and the SHA-256 of x in unpadded base64url. Each item gives a scope and a value:
 //
 //   - jti: the claim jti, or H(the token's text before its second dot) if the token has no jti.
-//   - sid: the session, and also sid.
+//   - sid: the session, and also sid. Without a session, the SHA-256 of the whole token in lower-case hexadecimal,
+//     which a renewal gives to the token's successor. For an encrypted token, hash the outer text.
 //   - sub: the subject, and also sub.
 //   - sub: each of those two after the prefix and a colon, if the token has a prefix.
 //   - sub: a colon followed by the subject, and the same for sub, if subject-prefix-claim is set and the token has no

@@ -29,6 +29,9 @@ const (
 	// thisContent stands for the narrow name that is derived from the claims of the case's token.
 	thisContent = "(this content)"
 
+	// successor stands for the session that a renewal derives from the text of the case's token.
+	successor = "(successor)"
+
 	// list stands for the URL of a status list of the case's issuer.
 	list = "(list)"
 
@@ -75,6 +78,7 @@ func (c vectorCase) vector() vector {
 		r.Issuer = strings.NewReplacer(list, listURL, alias, aliasURL, standIn, standInName).Replace(cmp.Or(r.Issuer, issuer))
 		r.ID = strings.ReplaceAll(cmp.Or(r.ID, r.Issuer), thisToken, derived(signed))
 		r.ID = strings.ReplaceAll(r.ID, thisContent, derived("content\x00"+claims))
+		r.ID = strings.ReplaceAll(r.ID, successor, fmt.Sprintf("%x", sha256.Sum256([]byte(v.Token))))
 		v.Revocations = append(v.Revocations, r)
 	}
 	return v
@@ -129,6 +133,8 @@ func standardCases() []vectorCase {
 	var none settings
 	return []vectorCase{
 		{"nothing revoked", "valid", none, "", standard, nil},
+		{"no session, and its successor's", "revoked", none, "", iat + `"sub":"ada"`, ever("sid", successor)},
+		{"a session, and a successor's", "valid", none, "", standard, ever("sid", successor)},
 		{"jti", "revoked", none, "", standard, ever("jti", "t1")},
 		{"sid", "revoked", none, "", standard, ever("sid", "s1")},
 		{"sub", "revoked", none, "", standard, upTo(issued, "sub", "ada")},
