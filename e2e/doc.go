@@ -18,7 +18,7 @@
 //	rollouts    changes of the store, the lifetime, the secret and the release under running replicas
 //	members     "rescind serve" with disks or JetStream, and its followers, under faults and load
 //	server      the command rescind, as operators and other services use it
-//	samples     the Go code that teams paste from the manual
+//	samples     the Go code that teams paste from the manual, and a first rollout with users who are logged in
 //	bench       every benchmark, as small as it gets
 //	stacks      the manual's commands for the bench, against real login libraries
 //	helm        the chart and the manifests in deploy, rendered without a cluster

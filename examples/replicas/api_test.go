@@ -135,6 +135,16 @@ func TestPasswordChangeKeepsOnlyTheNewSession(t *testing.T) {
 	})
 }
 
+func TestBannedUserCannotLogIn(t *testing.T) {
+	withAPI(t, func(c client) {
+		if err := c.api.guard.Suspend(c.Context(), "ada"); err != nil {
+			c.Fatal(err)
+		}
+		c.expect(401, "POST /login", tokens{}, "user=ada")
+		c.login("bob")
+	})
+}
+
 func TestResetLinkWorksOnce(t *testing.T) {
 	withAPI(t, func(c client) {
 		thief, link := c.login("ada"), c.expect(200, "POST /forgot-password", tokens{}, "user=ada")

@@ -30,7 +30,7 @@ type Users interface {
 
 type loginFunc func(w http.ResponseWriter, r *http.Request, name, password string)
 
-func loginOfGuardPage(users Users, writeToken func(http.ResponseWriter, jwt.MapClaims)) loginFunc {
+func loginOfGuardPage(g *guard.Guard, users Users, writeToken func(http.ResponseWriter, jwt.MapClaims)) loginFunc {
 	logIn := func(w http.ResponseWriter, r *http.Request, name, password string) {
 		now := time.Now().Unix() // Take the time first, so that a password change during the check ends this login.
 		user, err := users.Authenticate(r.Context(), name, password)
@@ -40,6 +40,10 @@ func loginOfGuardPage(users Users, writeToken func(http.ResponseWriter, jwt.MapC
 		case err != nil:
 			http.Error(w, "the password cannot be checked; log in later", http.StatusServiceUnavailable)
 		default:
+			if err := g.CheckUser(user); err != nil { // Ask after the password, so that only the user learns of a ban.
+				token.WriteError(w, err, "api")
+				return
+			}
 			claims := jwt.MapClaims{"sub": user, "sid": rand.Text(), "iat": now, "auth_time": now, "exp": now + 600}
 			writeToken(w, claims)
 		}

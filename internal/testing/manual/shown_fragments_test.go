@@ -101,6 +101,7 @@ func _(users tenantUsers) sessions.Config {
 // the tables of guard.md
 func _(ctx context.Context, g *guard.Guard, raw string, handler http.Handler, options []token.Option) {
 	_ = guard.Config{Issuer: token.TrustedIssuer{Issuer: "shop", Audience: []string{"web"}}}
+	_ = guard.Config{TokenFrom: []token.Extractor{token.FromAuthorization("Token", "Bearer")}}
 	_ = token.PrefixedSubject("acme", "1")
 	_ = g.Protect(handler)
 	_ = g.Middleware(options...)

@@ -119,7 +119,7 @@ type shop struct {
 func withEachLogin(t *testing.T, test func(shop)) {
 	logins := map[string]func(application, Users) loginFunc{
 		"guard.md": func(a application, users Users) loginFunc {
-			return loginOfGuardPage(users, func(w http.ResponseWriter, claims jwt.MapClaims) {
+			return loginOfGuardPage(a.guard, users, func(w http.ResponseWriter, claims jwt.MapClaims) {
 				raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(a.secret)
 				a.succeed(err)
 				json.NewEncoder(w).Encode(map[string]string{"access_token": raw})
@@ -198,6 +198,17 @@ func TestThiefLogsInDuringAPasswordChange(t *testing.T) {
 		s.ada.afterRead = func() { owner = s.expect(s.changePassword(owner, "old=stolen&new=hers"), 200, "") }
 		s.expectLockedOut(s.logIn("ada", "stolen"))
 		s.expectCheck(owner.token, nil)
+	})
+}
+
+func TestBannedUserGetsNoToken(t *testing.T) {
+	withEachLogin(t, func(s shop) {
+		s.succeed(s.guard.Suspend(s.t.Context(), adasID))
+		s.expect(s.logIn("ADA", "stolen"), 401, `"reason":"suspended"`)
+		s.expect(s.logIn("ada", "guessed"), 401, ErrWrongPassword.Error())
+
+		s.succeed(s.guard.Reinstate(s.t.Context(), adasID))
+		s.expectCheck(s.expect(s.logIn("ada", "stolen"), 200, "").token, nil)
 	})
 }
 
