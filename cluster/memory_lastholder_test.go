@@ -223,7 +223,7 @@ func TestALoneReplicaNamesACureThatNeedsNoPeers(t *testing.T) {
 
 func testALoneReplicaNamesACureThatNeedsNoPeers(t *testing.T) {
 	r, log := newLoggedReplicas(t, 1, false, false, Memory{EmptyUntil: time.Now().Add(-time.Minute)})
-	log.want(t)
+	log.want(t, "store.empty-until had passed")
 	r.stop(0)
 	log.want(t, "lost: all users must log in again", "RESCIND_DATA_DIR", "rescind/guard/auto")
 }
