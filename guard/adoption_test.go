@@ -106,6 +106,18 @@ func TestOldTokenEndsWithItsSuccessor(t *testing.T) {
 	}
 }
 
+func TestOldTokenOfAnOwnParserEndsWithItsSuccessor(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		now := time.Now()
+		for _, raw := range []string{mint(claims{"sub": "ada"}), "an opaque token"} {
+			old := guard.Claims{Raw: raw, User: "ada", IssuedAt: now, ExpiresAt: now.Add(time.Hour)}
+			wantErr(t, g.CheckClaims(t.Context(), old), nil)
+			wantErr(t, g.LogoutToken(t.Context(), successorOf(raw)), nil)
+			wantErr(t, g.CheckClaims(t.Context(), old), token.ErrRevoked)
+		}
+	})
+}
+
 func TestOldTokensLogoutSparesItsSuccessor(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
 		old := mint(claims{"sub": "ada"})

@@ -122,9 +122,6 @@ type Reader interface {
 	// because replicas work without the table.
 	ReadSettings(context.Context) (*Snapshot, error)
 
-	// LastSettings returns the member's latest read, or nil. It does no I/O.
-	LastSettings() *Snapshot
-
 	// LogOutage returns why the member has been unable to read its log for a while, or nil. It does no I/O.
 	LogOutage() error
 }

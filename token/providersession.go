@@ -1,0 +1,18 @@
+package token
+
+// noteLongSession warns once if a provider has issued a for a login that is older than the maximum token lifetime. The
+// provider knows nothing of a logout here, and keeps refreshing the session after that logout's record has expired.
+//
+// An issuer counts as a provider if its keys come from a URL. The tokens of package sessions are exempt.
+func (v *Verifier) noteLongSession(a *signedToken, c *claims) {
+	isOfProvider := a.issuer.remote != nil && c.login == 0 && a.isAccessToken()
+	if !isOfProvider || c.authTime == 0 || c.issued <= c.authTime.Add(v.clusterLifetime()) {
+		return
+	}
+
+	if seen := &a.issuer.seen.longSession; !seen.Load() && !seen.Swap(true) {
+		v.config.Logger.Warn("a token's auth_time shows a session that outlasts the record of a logout, so a session that "+
+			"is logged out only here can return; unless the issuer asks Rescind at each refresh, raise "+
+			"tokens.max-lifetime to the issuer's longest session", "iss", a.Token.Issuer, "lifetime", v.clusterLifetime())
+	}
+}
