@@ -51,7 +51,7 @@ global_rules:
       cors:
         allow_origins: https://app.example
         allow_methods: GET,POST,PUT,PATCH,DELETE
-        allow_headers: Authorization,DPoP,Content-Type
+        allow_headers: "**" # APISIX repeats the headers that the page asks for.
         expose_headers: WWW-Authenticate,DPoP-Nonce,Retry-After
         allow_credential: true
       serverless-pre-function:

@@ -23,7 +23,7 @@ spec:
   cors:
     allowOrigins: ["https://app.example"]
     allowMethods: [GET, POST, PUT, PATCH, DELETE]
-    allowHeaders: [Authorization, DPoP, Content-Type]
+    allowHeaders: ["*"] # Envoy repeats the headers that the page asks for.
     exposeHeaders: [WWW-Authenticate, DPoP-Nonce, Retry-After]
     allowCredentials: true
   extAuth:
@@ -74,5 +74,7 @@ spec:
   targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: logout}]
   cors:
     allowOrigins: ["https://app.example"]
+    allowMethods: [DELETE]
+    allowHeaders: ["*"]
     exposeHeaders: [WWW-Authenticate, Retry-After]
     allowCredentials: true

@@ -70,7 +70,8 @@ metadata:
     # Every 401 thus costs two checks. Copy this snippet to each Ingress with optional routes.
     nginx.ingress.kubernetes.io/configuration-snippet: |
       error_page 401 $rescind_location;
-    # The controller answers OPTIONS requests from this origin itself, and checks all others.
+    # The controller answers OPTIONS requests from this origin itself, and checks all others. It
+    # allows only a fixed list of headers, so add those that your pages send.
     nginx.ingress.kubernetes.io/enable-cors: "true"
     nginx.ingress.kubernetes.io/cors-allow-origin: https://app.example
     nginx.ingress.kubernetes.io/cors-allow-headers: Authorization,DPoP,Content-Type
@@ -83,7 +84,8 @@ spec:
         paths:
           - {path: /, pathType: Prefix, backend: {service: {name: api, port: {number: 80}}}}
 ---
-# The only exception: users log out with their own token, which Rescind verifies.
+# The only exception: users log out with their own token, which Rescind verifies. OPTIONS is for the
+# preflight of a logout, which a node answers for the origins in http.cors-origins.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
@@ -94,15 +96,12 @@ metadata:
     # nginx matches the normalized path but forwards the original one. Without the second test,
     # /v1/check/../session would reach another endpoint of Rescind.
     nginx.ingress.kubernetes.io/configuration-snippet: |
-      if ($request_method != DELETE) {
+      if ($request_method !~ "^(DELETE|OPTIONS)$") {
         return 405;
       }
       if ($request_uri !~ "^/v1/sessions?(\?|$)") {
         return 404;
       }
-    nginx.ingress.kubernetes.io/enable-cors: "true"
-    nginx.ingress.kubernetes.io/cors-allow-origin: https://app.example
-    nginx.ingress.kubernetes.io/cors-allow-headers: Authorization,DPoP,Content-Type
 spec:
   ingressClassName: nginx
   rules:

@@ -95,7 +95,7 @@ spec:
       corsPolicy: &cors
         allowOrigins: [{exact: "https://app.example"}]
         allowMethods: [GET, POST, PUT, PATCH, DELETE]
-        allowHeaders: [Authorization, DPoP, Content-Type]
+        allowHeaders: ["*"] # Envoy repeats the headers that the page asks for.
         exposeHeaders: [WWW-Authenticate, DPoP-Nonce, Retry-After]
         allowCredentials: true
     - route: [{destination: {host: api.default.svc.cluster.local, port: {number: 80}}}]

@@ -47,7 +47,7 @@ plugins:
     config:
       origins: ["https://app.example"]
       methods: [GET, POST, PUT, PATCH, DELETE]
-      headers: [Authorization, DPoP, Content-Type]
+      # Without the field "headers", Kong repeats the headers that the page asks for.
       exposed_headers: [WWW-Authenticate, DPoP-Nonce, Retry-After]
       credentials: true
       preflight_continue: false # otherwise preflights reach the backend unchecked

@@ -29,7 +29,7 @@ http:
         accessControlAllowOriginListRegex: ["."]
         accessControlAllowCredentials: true
         accessControlAllowMethods: [GET, POST, PUT, PATCH, DELETE]
-        accessControlAllowHeaders: [Authorization, Content-Type, DPoP, Rescind-Version, Rescind-Max-Staleness]
+        accessControlAllowHeaders: ["*"] # Traefik repeats the headers that the page asks for.
         accessControlMaxAge: 600
     # WebSocket is the only upgrade allowed. With h2c, a client would get a connection to the
     # backend on which no request is checked. Both middlewares also replace Connection, because

@@ -92,24 +92,31 @@ func TestProxiesAnswerPreflightsOfListedOrigins(t *testing.T) {
 				t.Errorf("the backend gets %s %s", r.Method, r.RequestURI)
 			})
 			node := reporter(t, atNode, http.StatusUnauthorized)
+			// A preview deployment has such an origin, which is too long for a key of nginx's map.
+			const listed = "https://shop-git-a-branch-with-a-rather-long-name-of-a-team.previews.app.example"
+			p.origin = listed
 			front := p.start(t, backend, [2]string{node, node})
 			preflight := func(origin string) *http.Response {
-				return ask(t, "OPTIONS", front+"/x", "", "a body", "Origin", origin, "Access-Control-Request-Method", "PUT")
+				return ask(t, "OPTIONS", front+"/x", "", "a body", "Origin", origin, "Access-Control-Request-Method", "PUT",
+					"Access-Control-Request-Headers", "authorization,baggage")
 			}
 
-			answer := preflight(page)
+			answer := preflight(listed)
 			if answer.StatusCode != http.StatusOK && answer.StatusCode != http.StatusNoContent {
 				t.Errorf("a listed origin gets %s", answer.Status)
 			}
 			for name, want := range map[string]string{
-				"Origin": page, "Credentials": "true", "Methods": "PUT", "Headers": "Authorization",
+				"Origin": listed, "Credentials": "true", "Methods": "PUT", "Headers": "authorization,baggage",
 			} {
 				if got := answer.Header.Values("Access-Control-Allow-" + name); len(got) != 1 || !strings.Contains(got[0], want) {
 					t.Errorf("Access-Control-Allow-%s is %q, want %s in it", name, got, want)
 				}
 			}
 
-			for _, origin := range []string{"https://evil.example", page + ".evil.example", "http://app.example", "null"} {
+			for _, origin := range []string{
+				"https://evil.example", listed + ".evil.example", strings.Replace(listed, "https", "http", 1),
+				strings.Replace(listed, ".app", "-app", 1), "null",
+			} {
 				answer := preflight(origin)
 				if answer.StatusCode != http.StatusUnauthorized || answer.Header.Get("Access-Control-Allow-Origin") != "" {
 					t.Errorf("%s gets %s with %v, want 401 without CORS", origin, answer.Status, answer.Header)

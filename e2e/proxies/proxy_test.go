@@ -1,6 +1,7 @@
 package proxies_test
 
 import (
+	"cmp"
 	"net"
 	"net/http"
 	"os"
@@ -24,6 +25,8 @@ type proxy struct {
 
 	title, version string // for people
 	silent         bool   // it can't write a body of its own
+
+	origin string // the origin that the recipe lists; "" means page
 
 	standIn func(t testing.TB, nodes [2]string, query string) asks // instead of a program: see envoys
 
@@ -93,7 +96,7 @@ func (p proxy) startWithQuery(t testing.TB, backend string, nodes [2]string, que
 	}
 	_, port, _ := net.SplitHostPort(front)
 	replace := strings.NewReplacer(
-		recipeQuery, query,
+		recipeQuery, query, page, cmp.Or(p.origin, page),
 		"127.0.0.1:8080", nodes[0], "127.0.0.1:8081", nodes[1],
 		"127.0.0.1:9000", strings.TrimPrefix(backend, "http://"),
 		"rescind-checks", filepath.Base(dir)+front, // a name for each process

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"net/http"
 	"slices"
-	"strings"
 )
 
 const requestedMethod = "Access-Control-Request-Method"
@@ -36,11 +35,8 @@ func (f *router) shareWith(w http.ResponseWriter, r *http.Request, here []route)
 		return false // a proxy's question about such a request is a check like any other
 	}
 	h.Set("Access-Control-Allow-Methods", allowed(here))
-	headers := []string{"Authorization, Content-Type, DPoP, Rescind-Version, Rescind-Max-Staleness"}
-	h.Set("Access-Control-Allow-Headers", strings.Join(append(headers, f.settings.forward.TokenHeaders...), ", "))
-	if here[0].isPublicDocument() {
-		h.Set("Access-Control-Allow-Headers", "*")
-	}
+	// A page may add its own headers to every call, as tracing does. A browser takes "*" literally if it sends cookies.
+	h["Access-Control-Allow-Headers"] = r.Header["Access-Control-Request-Headers"]
 	h.Set("Access-Control-Max-Age", "600")
 	w.WriteHeader(http.StatusNoContent)
 	return true

@@ -79,11 +79,15 @@ func logoutByCookies(t *testing.T) {
 	}
 }
 
-func TestPagesMaySendTokenHeaders(t *testing.T) {
+func TestPagesMaySendAnyHeader(t *testing.T) {
 	req, rec := httptest.NewRequest("OPTIONS", "/v1/session", nil), httptest.NewRecorder()
-	req.Header = http.Header{"Origin": {"https://app.example"}, "Access-Control-Request-Method": {"DELETE"}}
+	req.Header = http.Header{
+		"Origin":                         {"https://app.example"},
+		"Access-Control-Request-Method":  {"DELETE"},
+		"Access-Control-Request-Headers": {"baggage,x-token"},
+	}
 	apitest.New(t, withPlaces).Handler.ServeHTTP(rec, req)
-	if allowed := rec.Header().Get("Access-Control-Allow-Headers"); !strings.Contains(allowed, "X-Token") {
+	if allowed := rec.Header().Get("Access-Control-Allow-Headers"); allowed != "baggage,x-token" {
 		t.Errorf("the preflight allows %q", allowed)
 	}
 }
