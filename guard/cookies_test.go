@@ -68,7 +68,9 @@ func TestLogoutNeverAnswers401WhileItsTokenLives(t *testing.T) {
 }
 
 func TestTrustedOriginsMustBeOrigins(t *testing.T) {
-	for _, bad := range []string{"", "*", "null", "a.test", "https://a.test/", "https://*.test", "https://a.test:443"} {
+	for _, bad := range []string{
+		"", "*", "null", "a.test", "https://a.test/", "https://*.test", "https://a.test:443", "https://*.vercel.app",
+	} {
 		cfg := guard.Config{Secret: secret, Lifetime: lifetime, TrustedOrigins: []string{bad}}
 		_, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg)
 		wantText(t, err, "Config.TrustedOrigins")

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/net/publicsuffix"
+	"rescind/internal/network/crosssite"
 )
 
 // sameSiteAt returns the strictest mode in which a browser sends the cookie of host with the requests of all trusted
@@ -21,21 +21,11 @@ func sameSiteAt(host string, trusted []string) http.SameSite {
 		case host == "":
 			return !strings.HasPrefix(origin.Host, "*.")
 		}
-		return siteOf(origin.Hostname()) != siteOf(strings.ToLower(host))
+		return crosssite.SiteOf(origin.Hostname()) != crosssite.SiteOf(strings.ToLower(host))
 	}
 
 	if slices.ContainsFunc(trusted, isOtherSite) {
 		return http.SameSiteNoneMode
 	}
 	return http.SameSiteLaxMode
-}
-
-// siteOf returns the domain by which browsers compare sites. A common parent is not enough: a.example.com and
-// b.example.com are one site, but a.github.io and b.github.io are two.
-func siteOf(host string) string {
-	site, err := publicsuffix.EffectiveTLDPlusOne(host)
-	if err != nil {
-		return host // It is an address, or has only one label.
-	}
-	return site
 }

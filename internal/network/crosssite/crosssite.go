@@ -17,7 +17,7 @@ import (
 
 // Policy says which other origins count as the application's own, for one request.
 type Policy struct {
-	// Trusted lists origins whose pages may use the cookies. Each entry satisfies IsEntry.
+	// Trusted lists origins whose pages may use the cookies. Each entry passes CheckEntry.
 	Trusted []string
 
 	// IsShared says that CORS admits the request's origin. That origin may send its own headers. It also counts as the
@@ -85,7 +85,7 @@ func WithoutCookies(h http.Header) http.Header {
 // Host returns the host that the client has addressed, without the port.
 func Host(r *http.Request) string {
 	host, _, _ := strings.Cut(cmp.Or(r.Header.Get("X-Forwarded-Host"), r.Host), ",")
-	return (&url.URL{Host: host}).Hostname()
+	return withoutPort(host)
 }
 
 // originOf is Header.Get without the cost of canonicalizing the name.

@@ -2,12 +2,13 @@ package crosssite
 
 import "testing"
 
-func TestIsEntry(t *testing.T) {
+func TestCheckEntry(t *testing.T) {
 	for _, good := range []string{
 		"https://app.example", "http://localhost:3000", "https://*.example.com", "https://*.example.com:8443",
 		"capacitor://localhost", "http://[::1]:3000", "http://app.example:443",
+		"https://shop.vercel.app", "https://*.shop.vercel.app", "https://*.example.co.uk", "http://*.app.localhost:3000",
 	} {
-		if !IsEntry(good) {
+		if CheckEntry(good) != nil {
 			t.Errorf("%q is refused", good)
 		}
 	}
@@ -16,7 +17,7 @@ func TestIsEntry(t *testing.T) {
 		"https://*example.com", "https://a.*.example.com", "https://*.*.example.com", "https://App.example",
 		"https://app.example/", "https://app.example:443", "http://*.example.com:80", "https://ada@app.example",
 	} {
-		if IsEntry(bad) {
+		if CheckEntry(bad) == nil {
 			t.Errorf("%q is accepted", bad)
 		}
 	}
@@ -36,6 +37,29 @@ func TestAWildcardCoversOnlyTheHostsBelowItsDomain(t *testing.T) {
 	} {
 		if got := trusts([]string{"https://*.example.com"}, origin); got != want {
 			t.Errorf("%q is trusted: %t, want %t", origin, got, want)
+		}
+	}
+}
+
+func TestAWildcardOverAPublicSuffixIsRefused(t *testing.T) {
+	for _, entry := range []string{
+		"https://*.vercel.app", "https://*.vercel.app.", "https://*.vercel.app:8443", "http://*.github.io",
+		"https://*.co.uk", "https://*.com", "https://*.compute.amazonaws.com", "https://*.eu-west-1.compute.amazonaws.com",
+	} {
+		if err := CheckEntry(entry); err != errPublicSuffix {
+			t.Errorf("%q gets %v, want %v", entry, err, errPublicSuffix)
+		}
+	}
+}
+
+// Amazon's domain is no public suffix, but anybody can get a host below s3.amazonaws.com.
+func TestAWildcardStopsAtAPublicSuffixBelowItsDomain(t *testing.T) {
+	for _, dot := range []string{"", "."} {
+		entries := []string{"https://*.amazonaws.com" + dot}
+		for host, want := range map[string]bool{"www.amazonaws.com": true, "stranger.s3.amazonaws.com": false} {
+			if got := trusts(entries, "https://"+host+dot); got != want {
+				t.Errorf("%q is trusted: %t, want %t", host+dot, got, want)
+			}
 		}
 	}
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -81,8 +82,8 @@ func tokenSchemes(schemes []string) ([]string, error) {
 }
 
 func trustedOrigin(s string) (string, error) {
-	if !crosssite.IsEntry(s) {
-		return "", errors.New("origins such as " + crosssite.EntryForm)
+	if err := crosssite.CheckEntry(s); err != nil {
+		return "", fmt.Errorf("other origins, because one entry %w", err)
 	}
 	return s, nil
 }
