@@ -65,7 +65,7 @@ type site struct {
 }
 
 // startApp opens the guard with sqlguard, which listens on no port.
-func startApp(t *testing.T) site {
+func startApp(t *testing.T, origins ...string) site {
 	db, err := sql.Open("pgx", sqltest.New(t, sqltest.Postgres).URL())
 	check(t, err)
 	t.Cleanup(func() { db.Close() })
@@ -73,14 +73,15 @@ func startApp(t *testing.T) site {
 	check(t, err)
 
 	g, err := sqlguard.Open(t.Context(), guard.Config{
-		Secret:   []byte(rand.Text() + rand.Text()),
-		Lifetime: lifetime,
-		DB:       db,
-		Logger:   slog.New(slog.DiscardHandler),
+		Secret:         []byte(rand.Text() + rand.Text()),
+		Lifetime:       lifetime,
+		DB:             db,
+		TrustedOrigins: origins,
+		Logger:         slog.New(slog.DiscardHandler),
 	})
 	check(t, err)
 	t.Cleanup(func() { g.Close() })
-	handler, err := newApp(t.Context(), g, users)
+	handler, err := newApp(t.Context(), g, users, origins)
 	check(t, err)
 
 	server := httptest.NewServer(handler)

@@ -6,6 +6,7 @@
 //	JWT_SECRET    the secret that signs tokens: at least 32 bytes, and the same on all replicas
 //	PASSWORD      the password of both users
 //	LISTEN_ADDR   the address to listen on; the default is 127.0.0.1:8000
+//	FRONT_ENDS    the origins of your pages on other hosts, if any, with spaces between them
 //
 // A browser's refresh token is in a cookie that needs HTTPS. Chrome and Firefox also accept it from http://localhost.
 // A phone's client gets its refresh token in JSON, and sends it in the body:
@@ -16,6 +17,7 @@
 // These are the parts:
 //
 //	app.go            the routes
+//	frontends.go      what pages on other hosts need
 //	users.go          the table of users
 //	static/client.js  the client, which refreshes after a 401
 //	static/app.js     the page
@@ -31,6 +33,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -72,12 +75,15 @@ func run(ctx context.Context) error {
 		return err
 	}
 
-	g, err := gossipguard.Open(ctx, guard.Config{Secret: []byte(secret), Lifetime: lifetime, DB: db})
+	origins := strings.Fields(os.Getenv("FRONT_ENDS"))
+	g, err := gossipguard.Open(ctx, guard.Config{
+		Secret: []byte(secret), Lifetime: lifetime, DB: db, TrustedOrigins: origins,
+	})
 	if err != nil {
 		return err
 	}
 	defer g.Close()
-	handler, err := newApp(ctx, g, users)
+	handler, err := newApp(ctx, g, users, origins)
 	if err != nil {
 		return err
 	}
