@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/misprint"
 	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Explanation describes why Verify accepts or rejects a token. It contains claims of the token, but not the token
@@ -320,6 +322,11 @@ const earliestCutoff = rescind.Millis(time.Second / time.Millisecond)
 // ExplainSubject looks a user up under each name by which checks would. The error matches ErrNotReady or ErrStale if
 // a check could not decide either. Like Explain, it is meant for diagnosis.
 func (rep Reporter) ExplainSubject(issuer, subject string) (SubjectStatus, error) {
+	if misprint.HasToken(subject) {
+		return SubjectStatus{}, &rescind.InvalidError{
+			Field: "id", Problem: "is a token and not the ID of a user; check it as a token instead",
+		}
+	}
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}
 	if err := key.Validate(); err != nil {
 		return SubjectStatus{}, err
@@ -372,6 +379,10 @@ func (s SubjectStatus) Why() string {
 			formatTime(s.Logout.Record.ExpiresAt))
 	case s.Logout.Scope == rescind.ScopeIss:
 		text += ". All users of the issuer were logged out"
+	case recordfmt.IncludesDecision(s.Logout.Record, rescind.MillisOf(time.Now())):
+		// The cutoff is the end of that suspension, or a later logout.
+		return text + ". An earlier suspension has ended. Tokens issued up to " +
+			formatTime(s.Logout.Record.IssuedBefore) + " are rejected."
 	default:
 		text += ". The user was logged out everywhere"
 	}

@@ -12,6 +12,7 @@ import (
 
 	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/cmd/node/e2e/internal/site"
+	"rescind/internal/testing/fixtures"
 )
 
 // startDashboardCluster runs three named members with gossip and NATS.
@@ -163,6 +164,44 @@ func TestDashboardOfAPartitionInABrowser(t *testing.T) {
 	b.reads("#live-problems", "this node reaches 1 and needs 2")
 	b.reads("#live-problems", "node2 has been unreachable")
 	b.picture("stale")
+
+	// A node that is cut off calls no user "not suspended".
+	fixtures.Eventually(t, "the node stops answering checks", func() bool {
+		return check(t, c.nodes[0].Addr(), c.mint("ada")) == http.StatusServiceUnavailable
+	})
+	b.check("/dashboard/user", "#sub", "ada")
+	b.shows("[role=alert]", "The user was not looked up: this node is out of touch")
+}
+
+// The receipt names a member that the revocation has not reached, and that member gets it on its return.
+func TestTheReceiptListsANodeThatIsCutOffInABrowser(t *testing.T) {
+	c := startDashboardCluster(t)
+	b := newBrowser(t, "http://"+c.nodes[0].Addr())
+	b.signIn(site.AdminToken)
+	b.reads("#live-problems", "No current problems")
+	raw := c.mint("ada")
+
+	c.nodes[2].Freeze()
+	defer c.nodes[2].Thaw()
+	b.reads("#live-problems", "node3 has been unreachable")
+	b.open("/dashboard/revoke")
+	b.fill("#token", raw)
+	ask(b, chromedp.Click(chromedp.CSS("input[value=sid]")))
+	b.fill("#ack", "all")
+	b.submit("main form button")
+	b.submit("button.danger")
+	b.shows("[role=status] h2", "Revoked on this node; some nodes have not confirmed")
+	b.reads("[role=status]", "Not confirmed by then: node3.")
+	if confirmed := b.text("[role=status] table"); !strings.Contains(confirmed, "node2") ||
+		strings.Contains(confirmed, "node3") {
+		t.Errorf("the receipt has these confirmations:\n%s", confirmed)
+	}
+	b.picture("receipt-cut-off")
+
+	c.nodes[2].Thaw()
+	fixtures.Eventually(t, "node3 refuses the token", func() bool {
+		return check(t, c.nodes[2].Addr(), raw) == http.StatusUnauthorized
+	})
 }
 
 // TestDashboardWithoutJavaScript: everything is there, and works.

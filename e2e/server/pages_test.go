@@ -23,18 +23,25 @@ var phoneWindow = window{width: 390, height: 720}
 // inEachWindow runs test in a wide window and in a phone's, each signed in at its own 'rescind dev'. That has two
 // nodes, which need no majority, and so never answer 503 on a busy machine.
 func inEachWindow(t *testing.T, test func(t *testing.T, b *browser)) {
-	launch.Chromium(t) // Skip before the cluster starts.
 	for name, size := range map[string]window{"wide": wideWindow, "phone": phoneWindow} {
 		t.Run(name, func(t *testing.T) {
-			guide := startDev(t, "--nodes", "2").Log()
-			found := regexp.MustCompile(`Dashboard:  (http://\S+)/ with the admin token (\S+)`).FindStringSubmatch(guide)
-			b := newBrowser(t, found[1])
+			b, _ := signInAtDev(t, "--nodes", "2")
 			b.window = size
 			b.size(size, "light")
-			b.signIn(found[2])
 			test(t, b)
 		})
 	}
+}
+
+// signInAtDev starts 'rescind dev', and a browser that is signed in at its dashboard.
+func signInAtDev(t *testing.T, args ...string) (*browser, *launch.Process) {
+	t.Helper()
+	launch.Chromium(t) // Skip before the cluster starts.
+	dev := startDev(t, args...)
+	found := regexp.MustCompile(`Dashboard:  (http://\S+)/ with the admin token (\S+)`).FindStringSubmatch(dev.Log())
+	b := newBrowser(t, found[1])
+	b.signIn(found[2])
+	return b, dev
 }
 
 // logInAtDev returns a new token of the user.

@@ -1,6 +1,7 @@
 package misprint_test
 
 import (
+	"strings"
 	"testing"
 
 	"rescind"
@@ -20,13 +21,16 @@ func TestStrayCharacters(t *testing.T) {
 	}
 }
 
-func TestIsJWT(t *testing.T) {
+func TestHasToken(t *testing.T) {
 	const jwt = "eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiI3In0.c2ln"
 	for id, want := range map[string]bool{
 		jwt: true, "Bearer " + jwt: true, `"` + jwt + `"`: true, "eyJhbGciOiJkaXIifQ..aXY.dGV4dA.dGFn": true,
-		"first.middle.last": false, "eyJ": false,
+		"stolen: " + jwt + ", see ticket 7": true, "/api?token=" + jwt + "&page=2": true, "Bearer%20" + jwt: true,
+		jwt[:30]: true, "surveyJanuary.pdf has " + jwt: true, "cookie rsn_" + strings.Repeat("a", 72): true,
+		"first.middle.last": false, "eyJ": false, "surveyJanuary.2027.pdf": false, "HoneyJar@mail.example.com": false,
+		"rsn_7": false,
 	} {
-		if got := misprint.IsJWT(id); got != want {
+		if got := misprint.HasToken(id); got != want {
 			t.Errorf("%q: got %t", id, got)
 		}
 	}

@@ -112,6 +112,12 @@ func lastingExpiry(stamp rescind.Millis) rescind.Millis {
 	return ((stamp+retention)/expiryStep + 1) * expiryStep
 }
 
+// IncludesDecision reports whether r, the record in effect for a subject, is joined with [Decision.Revocation]. The
+// subject has then been suspended at some time, because no logout is kept that long.
+func IncludesDecision(r rescind.Record, now rescind.Millis) bool {
+	return r.ExpiresAt > now.Add(rescind.MaxLifetimeLimit)+expiryStep
+}
+
 // IsProvisional reports whether r holds a LiftUnknown that expires within MaxLiftUnknownRetention. Release 0.3
 // keeps a LiftUnknown as long as any other decision.
 func IsProvisional(r rescind.Record) bool {

@@ -63,8 +63,8 @@ func (e *Endpoints) serveDecision(
 	if err != nil {
 		return err
 	}
-	if len(body.Reason.Value) > maxReason {
-		return errLongReason
+	if err := logout.CheckReason(body.Reason.Value); err != nil {
+		return err
 	}
 	subject := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, SubjectPrefix), suffix)
 	req.Revocation, err = byName(e.Issuer, &revocationRequest{

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"rescind"
 	"rescind/internal/base/userfile"
 	"rescind/token"
 )
@@ -20,12 +21,18 @@ type checkView struct {
 	Reason      string
 }
 
+func (d *Dashboard) checkView(o Operator) checkView {
+	view := checkView{head: d.head("Check a token", o.Name)}
+	view.Address = "/dashboard/check"
+	return view
+}
+
 func (d *Dashboard) checkPage(w http.ResponseWriter, _ *http.Request, o Operator) {
-	write(w, http.StatusOK, "check.html", checkView{head: d.head("Check a token", o.Name)})
+	write(w, http.StatusOK, "check.html", d.checkView(o))
 }
 
 func (d *Dashboard) check(w http.ResponseWriter, r *http.Request, o Operator) {
-	view := checkView{head: d.head("Check a token", o.Name)}
+	view := d.checkView(o)
 	err := r.ParseForm()
 	view.AsRefresh = r.PostFormValue("require_type") == "refresh" && d.cfg.ExplainRefresh != nil
 	raw := userfile.Token(r.PostFormValue("token"))
@@ -54,7 +61,7 @@ func (d *Dashboard) check(w http.ResponseWriter, r *http.Request, o Operator) {
 // verdictOf says what /v1/check answers, and why.
 func verdictOf(err error) (verdict, reason string) {
 	if refusal, ok := errors.AsType[*token.Error](err); ok {
-		reason = refusal.Reason
+		reason = reasonOf(refusal)
 	}
 	switch status := token.Status(err); status {
 	case http.StatusOK:
@@ -65,6 +72,23 @@ func verdictOf(err error) (verdict, reason string) {
 	default:
 		return fmt.Sprint("Rejected: ", status), reason
 	}
+}
+
+// rejectedTokens says which tokens with the value of a finding are rejected. It gives a record's expiry only where
+// tokens pass again afterwards. Other records just outlast the tokens that they reject.
+func rejectedTokens(f token.Finding) string {
+	namesFewTokens := f.Scope == rescind.ScopeJTI || f.Scope == rescind.ScopeSID
+	switch cutoff := f.Record.IssuedBefore.Time(); {
+	case !f.SuspendedUntil.IsZero():
+		return "all, until " + showTime(f.SuspendedUntil)
+	case !f.Held:
+		return "-"
+	case !cutoff.IsZero():
+		return "those issued up to " + showTime(cutoff)
+	case namesFewTokens:
+		return "all"
+	}
+	return "all, until " + showTime(f.Record.ExpiresAt.Time())
 }
 
 // classOfStatus returns the CSS class for the answer to a check.

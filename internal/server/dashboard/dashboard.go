@@ -169,6 +169,9 @@ func New(cfg Config) *Dashboard {
 	d := &Dashboard{cfg: cfg}
 	pages := pages{
 		"GET /":                          d.overview,
+		"GET /dashboard":                 leadTo("/"),
+		"GET /dashboard/sign-in":         leadTo("/"),
+		"GET /dashboard/sign-out":        leadTo("/"),
 		"POST /dashboard/sign-in":        d.signIn,
 		"POST /dashboard/sign-out":       d.signOut,
 		"GET " + livePath:                d.signedIn(d.live),
@@ -188,7 +191,7 @@ func New(cfg Config) *Dashboard {
 	return d
 }
 
-// ServeHTTP serves / and the paths below /dashboard/.
+// ServeHTTP serves /, /dashboard and the paths below it.
 func (d *Dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) { d.handler.ServeHTTP(w, r) }
 
 // Run collects samples and events until ctx ends. Without it, the pages show no history.

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -49,6 +50,14 @@ func field(r *http.Request, name string) string {
 	return strings.Clone(strings.TrimSpace(r.PostForm.Get(name)))
 }
 
+// repeatable returns a field that a page may show again. That is "" if the field has a token, which no page repeats.
+func repeatable(r *http.Request, name string) string {
+	if text := field(r, name); !misprint.HasToken(text) {
+		return text
+	}
+	return ""
+}
+
 // readForm returns what was typed into the revocation form, even if it is invalid, and what it means.
 func readForm(r *http.Request) (input, Form, error) {
 	if err := r.ParseForm(); err != nil {
@@ -56,19 +65,20 @@ func readForm(r *http.Request) (input, Form, error) {
 	}
 	raw := userfile.Token(field(r, "token"))
 	in := input{
-		Choice: field(r, "scope"), Issuer: field(r, "iss"), ID: field(r, "id"), Ack: field(r, "ack"),
-		Reason: field(r, "reason"), Until: field(r, "until"), HadToken: raw != "",
+		Choice: repeatable(r, "scope"), Issuer: repeatable(r, "iss"), ID: repeatable(r, "id"), Ack: repeatable(r, "ack"),
+		Reason: repeatable(r, "reason"), Until: repeatable(r, "until"), HadToken: raw != "",
+	}
+	if misprint.HasToken(field(r, "id")) || misprint.HasToken(field(r, "iss")) {
+		in.HadToken = true
+		return in, Form{}, errors.New("that is a token and not an identifier; paste it into the field for a token")
 	}
 
-	f := Form{Token: raw, Issuer: in.Issuer, ID: in.ID, Reason: in.Reason}
-	if misprint.IsJWT(in.ID) { // No page repeats a token, even from the wrong field.
-		in.ID, in.HadToken = "", true
-	}
-	err := f.choose(in.Choice, in.Until)
+	f := Form{Token: raw, Issuer: in.Issuer, ID: in.ID, Reason: field(r, "reason")}
+	err := f.choose(in.Choice, field(r, "until"))
 	if err != nil {
 		return in, f, err
 	}
-	if f.Ack, err = rescind.ParseAck(in.Ack); err != nil {
+	if f.Ack, err = rescind.ParseAck(field(r, "ack")); err != nil {
 		return in, f, errors.New("choose how many nodes must acknowledge the revocation")
 	}
 	switch {
@@ -76,6 +86,8 @@ func readForm(r *http.Request) (input, Form, error) {
 		return in, f, errors.New("give a token or an identifier, not both")
 	case f.Token == "" && f.ID == "" && f.Scope != rescind.ScopeIss:
 		return in, f, errors.New("give a token, or an identifier")
+	case f.Scope == rescind.ScopeIss && f.Issuer != "" && f.ID != "" && f.ID != f.Issuer:
+		return in, f, errors.New("logging out all users of the issuer takes no identifier; clear that field")
 	}
 	return in, f, nil
 }
@@ -96,12 +108,14 @@ func (f *Form) choose(choice, until string) (err error) {
 	now := time.Now()
 	if f.Until = parseUntil(until, now); !f.Until.After(now) || f.Until.Sub(now) > rescind.MaxSuspension {
 		return errors.New("give the end of the suspension as a duration such as 3d, or as a date and time in UTC " +
-			"such as " + now.UTC().AddDate(0, 0, 3).Format(untilLayout) + ", within the next five years")
+			"such as " + now.UTC().AddDate(0, 0, 3).Format(untilLayout) + ", within the next " + longestSuspension)
 	}
 	return nil
 }
 
 const untilLayout = "2006-01-02 15:04"
+
+var longestSuspension = fmt.Sprintf("%d days", rescind.MaxSuspension/(24*time.Hour))
 
 // parseUntil reads a duration from now, or a time that is in UTC unless it has an offset. It returns the zero time for
 // anything else.

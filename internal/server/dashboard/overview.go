@@ -51,10 +51,12 @@ func (d *Dashboard) overview(w http.ResponseWriter, r *http.Request) {
 }
 
 func (d *Dashboard) signInPage(w http.ResponseWriter, status int, failure string) {
+	h := d.head("Sign in", "")
+	h.Address = "/"
 	write(w, status, "signin.html", struct {
 		head
 		Failure string
-	}{d.head("Sign in", ""), failure})
+	}{h, failure})
 }
 
 // state is what the live part of the overview shows.
@@ -197,7 +199,7 @@ func tiles(st cluster.Status) (first, internals []tile) {
 	}
 	internals = []tile{
 		{"Filter fill", fmt.Sprintf("%.1f %%", 100*st.Filter.Fill),
-			showCount(st.Filter.FalsePositives) + " false positives, all corrected by the exact table"},
+			counted(st.Filter.FalsePositives, "false positive,", "false positives, all") + " corrected by the exact table"},
 		{"Revocation memory", showBytes(st.Filter.Bytes), perRecord},
 		{
 			"Repairs", showCount(st.Counters.Repairs),
@@ -240,7 +242,7 @@ func reachTile(st cluster.Status) tile {
 			showCount(n[cluster.MemberAlive]), showCount(n[cluster.MemberUnreachable]) + " unreachable",
 		}
 	}
-	note := fmt.Sprintf("%d are needed", q.Need)
+	note := counted(q.Need, "is", "are") + " needed"
 	if len(q.Missing) > 0 {
 		note += "; not reached: " + strings.Join(q.Missing, ", ")
 	}

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"net/http"
+	"strings"
 
 	"rescind/internal/server/wire"
 )
@@ -32,16 +33,24 @@ func (p pages) guarded() http.Handler {
 	})
 }
 
-// ServeHTTP answers HEAD as GET.
+// ServeHTTP answers HEAD as GET, and forgives a slash at the end of a page's address.
 func (p pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	method := r.Method
 	if method == http.MethodHead {
 		method = http.MethodGet
 	}
-	serve, ok := p[method+" "+r.URL.Path]
-	if !ok {
+	trimmed := strings.TrimSuffix(r.URL.Path, "/")
+	switch serve := p[method+" "+r.URL.Path]; {
+	case serve != nil:
+		serve(w, r)
+	case method == http.MethodGet && p["GET "+trimmed] != nil:
+		leadTo(trimmed)(w, r)
+	default:
 		http.Error(w, "There is no such page.", http.StatusNotFound)
-		return
 	}
-	serve(w, r)
+}
+
+// leadTo returns the handler for an address that people type or bookmark, and that has no page of its own.
+func leadTo(path string) http.HandlerFunc {
+	return http.RedirectHandler(path, http.StatusSeeOther).ServeHTTP
 }

@@ -100,6 +100,9 @@ func NewPlayground(nodes []PlaygroundNode) *Playground {
 		"POST " + PlaygroundPath + "/act":    p.clicked(p.actLocked),
 		"POST " + PlaygroundPath + "/switch": p.clicked(p.switchNodeLocked),
 	}
+	for _, form := range []string{"/login", "/act", "/switch"} {
+		pages["GET "+PlaygroundPath+form] = leadTo(PlaygroundPath)
+	}
 	p.handler = pages.guarded()
 	return p
 }

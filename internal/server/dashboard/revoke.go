@@ -69,7 +69,8 @@ func (d *Dashboard) review(w http.ResponseWriter, r *http.Request, o Operator) {
 	in, f, err := readForm(r)
 	sub := &submission{form: cmp.Or(field(r, "form"), rand.Text()), input: in, at: time.Now(), failure: err}
 	if sub.failure == nil {
-		sub.plan, sub.failure = d.cfg.Plan(f)
+		sub.plan, err = d.cfg.Plan(f)
+		sub.failure = inFormWords(err, in.Issuer)
 	}
 	if sub.failure != nil {
 		d.sessions.keep(sessionOf(r), sub)

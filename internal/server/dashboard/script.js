@@ -34,17 +34,34 @@ function unheard() {
   if (hasHealth) showHealth();
 }
 
+const stopsIn = (part) => [part, ...part.querySelectorAll("a, button, [tabindex]")];
+
+// noteFocus returns a function that focuses the same element once the content of place has been replaced. It finds
+// that element by its position in the nearest part with an ID. If that part is gone, the one around it gets the focus.
+function noteFocus(place) {
+  const focused = document.activeElement;
+  if (!place.contains(focused)) return () => {};
+  const part = focused.closest("[id]");
+  const position = stopsIn(part).indexOf(focused);
+  const around = part.parentElement.closest("[id]");
+  return () => {
+    const successor = document.getElementById(part.id);
+    const stop = successor ? stopsIn(successor)[position] : document.getElementById(around.id);
+    stop?.focus({ preventScroll: true });
+  };
+}
+
 source.addEventListener("fragment", (event) => {
   const end = event.data.indexOf("\n");
   const place = document.getElementById(event.data.slice(0, end));
   if (!place) return;
-  const scrolled = [...place.querySelectorAll(".scroll")].map((e) => [e.scrollLeft, e.scrollTop, e === document.activeElement]);
+  const scrolled = [...place.querySelectorAll(".scroll")].map((e) => [e.scrollLeft, e.scrollTop]);
+  const restoreFocus = noteFocus(place);
   place.innerHTML = event.data.slice(end + 1);
   place.querySelectorAll(".scroll").forEach((e, i) => {
-    if (!scrolled[i]) return;
-    [e.scrollLeft, e.scrollTop] = scrolled[i];
-    if (scrolled[i][2]) e.focus({ preventScroll: true });
+    if (scrolled[i]) [e.scrollLeft, e.scrollTop] = scrolled[i];
   });
+  restoreFocus();
   heard();
 });
 
@@ -52,6 +69,11 @@ source.addEventListener("end", () => {
   source.close();
   location.reload();
 });
+
+// A click leads to the address of its result. The browser may focus that only after the first update has replaced it.
+if (location.hash && document.activeElement === document.body) {
+  document.getElementById(location.hash.slice(1))?.focus({ preventScroll: true });
+}
 
 source.onerror = unheard;
 heard();

@@ -50,13 +50,17 @@ func showBytes[T ~int | ~uint64](n T) string {
 	return strconv.FormatFloat(math.Round(10*v)/10, 'g', -1, 64) + " " + unit
 }
 
+// counted writes a number with the words that fit it.
+func counted[T ~int | ~uint64](n T, one, several string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return showCount(n) + " " + several
+}
+
 // showTraffic writes a number of messages and their size, each with its unit.
 func showTraffic(messages, bytes uint64) string {
-	unit := "messages"
-	if messages == 1 {
-		unit = "message"
-	}
-	return showCount(messages) + " " + unit + " (" + showBytes(bytes) + ")"
+	return counted(messages, "message", "messages") + " (" + showBytes(bytes) + ")"
 }
 
 // noticeableOffset is the least offset of a clock that can matter, because most issuers date tokens in whole seconds.

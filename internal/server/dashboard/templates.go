@@ -24,6 +24,7 @@ const (
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"duration": telemetry.FormatDuration,
 	"count":    showCount[uint64],
+	"counted":  counted[int],
 	"traffic":  showTraffic,
 	"time":     showTime,
 	"clock":    showClock,
@@ -31,6 +32,9 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"short":    func(s string) string { return short(s, 60) },
 	"share":    share,
 	"quote":    quote,
+	"rejected": rejectedTokens,
+
+	"longestSuspension": func() string { return longestSuspension },
 }).ParseFS(files, "pages/*.html"))
 
 // share returns the length of the bar for d, from 0 to 100. The longest bar stands for slowest seconds.

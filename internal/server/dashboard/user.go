@@ -1,9 +1,13 @@
 package dashboard
 
 import (
+	"errors"
 	"net/http"
-	"strings"
+	"time"
 
+	"rescind"
+	"rescind/internal/base/misprint"
+	"rescind/internal/protocol/recordfmt"
 	"rescind/token"
 )
 
@@ -13,7 +17,9 @@ type userView struct {
 	Issuers  issuerField
 	Subject  string
 	Failure  string
-	Status   *token.SubjectStatus
+	Verdict  string // "" unless the user was looked up
+	Class    string
+	Status   token.SubjectStatus
 	Warnings []string
 }
 
@@ -31,7 +37,9 @@ func (d *Dashboard) issuerField(chosen string) issuerField {
 }
 
 func (d *Dashboard) userView(o Operator, issuer, subject string) userView {
-	return userView{head: d.head("Check a user", o.Name), Issuers: d.issuerField(issuer), Subject: subject}
+	view := userView{head: d.head("Check a user", o.Name), Issuers: d.issuerField(issuer), Subject: subject}
+	view.Address = "/dashboard/user"
+	return view
 }
 
 func (d *Dashboard) userPage(w http.ResponseWriter, _ *http.Request, o Operator) {
@@ -39,15 +47,42 @@ func (d *Dashboard) userPage(w http.ResponseWriter, _ *http.Request, o Operator)
 }
 
 func (d *Dashboard) lookUpUser(w http.ResponseWriter, r *http.Request, o Operator) {
-	view := d.userView(o, strings.TrimSpace(r.PostFormValue("iss")), strings.TrimSpace(r.PostFormValue("sub")))
-	if d.cfg.LookUp == nil {
-		view.Failure = "this node cannot look users up"
-	} else if s, warnings, err := d.cfg.LookUp(view.Issuers.Chosen, view.Subject); err != nil {
-		view.Failure = err.Error()
-	} else {
-		view.Status, view.Warnings = &s, warnings
-		write(w, http.StatusOK, "user.html", view)
+	unreadable := r.ParseForm()
+	view := d.userView(o, repeatable(r, "iss"), repeatable(r, "sub"))
+	var err error
+	switch {
+	case unreadable != nil:
+		err = errUnreadableForm
+	case misprint.HasToken(field(r, "sub")), misprint.HasToken(field(r, "iss")):
+		err = errors.New(`that is a token and not a user; paste it into "Check a token"`)
+	case view.Subject == "":
+		err = errors.New("enter a user")
+	case d.cfg.LookUp == nil:
+		err = errors.New("this node cannot look users up")
+	default:
+		view.Status, view.Warnings, err = d.cfg.LookUp(view.Issuers.Chosen, view.Subject)
+	}
+	if err != nil {
+		view.Failure = inFormWords(err, view.Issuers.Chosen).Error()
+		write(w, http.StatusUnprocessableEntity, "user.html", view)
 		return
 	}
-	write(w, http.StatusUnprocessableEntity, "user.html", view)
+
+	view.Verdict, view.Class = verdictOfUser(view.Status, time.Now())
+	write(w, http.StatusOK, "user.html", view)
+}
+
+// verdictOfUser returns the heading for a user's status, and its CSS class.
+func verdictOfUser(s token.SubjectStatus, now time.Time) (verdict, class string) {
+	switch {
+	case !s.SuspendedUntil.IsZero():
+		return "Suspended", "silent"
+	case s.Logout == nil:
+		return "Not suspended", "alive"
+	case s.Logout.Record.IssuedBefore.Time().IsZero():
+		return "Locked out", "silent"
+	case s.Logout.Scope == rescind.ScopeSub && recordfmt.IncludesDecision(s.Logout.Record, rescind.MillisOf(now)):
+		return "No longer suspended", "alive"
+	}
+	return "Logged out everywhere", "one-way"
 }

@@ -74,9 +74,8 @@ func windowChart(now time.Time, bounds []time.Duration, bins []bin) chart {
 		c.Summary = c.Empty
 		return c
 	}
-	c.Summary = fmt.Sprintf("Of %d acknowledgements in the last 10 minutes, half came within %s, 95 %% within %s, "+
-		"99 %% within %s.",
-		n, c.Legend[0].Value, c.Legend[1].Value, c.Legend[2].Value)
+	c.Summary = fmt.Sprintf("Of %s in the last 10 minutes, half came within %s, 95 %% within %s, 99 %% within %s.",
+		counted(n, "acknowledgement", "acknowledgements"), c.Legend[0].Value, c.Legend[1].Value, c.Legend[2].Value)
 	return c
 }
 
@@ -118,7 +117,8 @@ func distributionChart(h cluster.Histogram, lately []uint64) chart {
 		return c
 	}
 	p99, n := quantile(h.Bounds, h.Counts, 0.99)
-	c.Summary = fmt.Sprintf("Since the start, 99 %% of %d acknowledgements came within %s.", n, showSeconds(p99))
+	c.Summary = fmt.Sprintf("Since the start, 99 %% of %s came within %s.",
+		counted(n, "acknowledgement", "acknowledgements"), showSeconds(p99))
 	return c
 }
 

@@ -5,6 +5,7 @@ package dashboard
 // whether a token has it.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"rescind/internal/base/problem"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
+	"rescind/token"
 )
 
 // standing says whether a user is suspended. The zero value means that this is unknown.
@@ -188,6 +190,48 @@ func resultOfRevocation(key rescind.Key, done Revoked, user standing) string {
 	return tokens + " are rejected if they were issued up to " + showTime(done.IssuedBefore) + ". " + afterLogout(user)
 }
 
+// fieldNames has the forms' words for the fields that the API's errors name.
+var fieldNames = map[string]string{
+	"id":     "the identifier",
+	"sub":    "the user",
+	"iss":    "the issuer",
+	"token":  "the token",
+	"reason": "the reason",
+	"until":  "the end of the suspension",
+	"scope":  "revoking by",
+}
+
+// describeInvalid is the text of err with the form's name of the field.
+func describeInvalid(err *rescind.InvalidError) string {
+	return cmp.Or(fieldNames[err.Field], err.Field) + " " + err.Problem
+}
+
+// inFormWords rewords an error of Config.Plan or Config.LookUp, which may be nil. issuer is the one in the form.
+func inFormWords(err error, issuer string) error {
+	invalid, isInvalid := errors.AsType[*rescind.InvalidError](err)
+	refusal, isRefusal := errors.AsType[*token.Error](err)
+	switch {
+	case isInvalid && invalid.Field == "iss" && issuer == "":
+		return errors.New("choose an issuer")
+	case isInvalid:
+		return errors.New(describeInvalid(invalid))
+	case !isRefusal:
+		return err
+	case problem.OfNode(err):
+		return errors.New(reasonOf(refusal))
+	}
+	return errors.New("the token was rejected: " + refusal.Reason + "; to revoke it anyway, give its identifier instead")
+}
+
+// reasonOf says why a token was refused. Until a node has read its keys again, it cannot tell a new key from a foreign
+// one.
+func reasonOf(refusal *token.Error) string {
+	if errors.Is(refusal, token.ErrUnknownKey) && errors.Is(refusal, token.ErrNotReady) {
+		return refusal.Reason + "; if this node has the current keys, the token is another cluster's"
+	}
+	return refusal.Reason
+}
+
 // refusalOf describes an error that has kept a request from reaching the node.
 func refusalOf(err error) string { return "This request has changed nothing: " + sentence(err.Error()) }
 
@@ -204,6 +248,9 @@ func failureOf(p Plan, err error) string {
 	}
 
 	_, detail := problem.Describe(err)
+	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok {
+		detail = describeInvalid(invalid)
+	}
 	if problem.Of(err).Status < http.StatusInternalServerError { // A repeat would fail in the same way.
 		return "The request has failed: " + sentence(detail)
 	}

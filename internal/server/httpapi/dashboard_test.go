@@ -302,7 +302,7 @@ func TestSuspendInTheDashboard(t *testing.T) {
 		want                 time.Time
 	}{
 		{"sub", until, "only a suspension can have an end", time.Time{}},
-		{"suspend", "2001-01-01T00:00", "within the next five years", time.Time{}},
+		{"suspend", "2001-01-01T00:00", "within the next 1830 days", time.Time{}},
 		{"suspend", until, "<h2>Suspended</h2>", end},
 		{"reinstate", "", "<h2>Reinstated</h2>", time.Time{}},
 	} {

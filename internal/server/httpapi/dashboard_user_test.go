@@ -57,8 +57,11 @@ func newUserPages(t *testing.T, state string) userPages {
 	switch state {
 	case "logged out":
 		_, err = node.Revoke(t.Context(), rescind.Revocation{Key: user.Key()}, rescind.AckLocal)
-	case "banned":
+	case "banned", "reinstated":
 		_, err = node.Suspend(t.Context(), user, rescind.AckLocal)
+	}
+	if err == nil && state == "reinstated" {
+		_, err = node.Reinstate(t.Context(), rescind.Reinstatement{Issuer: user.Issuer, Subject: pageUser}, rescind.AckLocal)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -118,7 +121,7 @@ func TestTheRevocationFormInEachStateOfAUser(t *testing.T) {
 		"a suspension": {
 			choice: "suspend", endsToken: true,
 			free: says{
-				[]string{"will be locked out", "it is lifted, at most five years"},
+				[]string{"will be locked out", "it is lifted, at most 1830 days"},
 				[]string{"<h2>Suspended</h2>", user + " of " + apitest.Issuer + " is suspended until", mayBeTypo},
 			},
 			banned: says{[]string{"is already suspended until", "will replace that one"}, []string{"<h2>Suspended</h2>"}},
@@ -178,6 +181,10 @@ func TestTheCheckFormsInEachStateOfAUser(t *testing.T) {
 		"banned": {
 			[]string{">Suspended<", "!may have logged in"}, []string{"Rejected: 401", "the subject is suspended until"},
 		},
+		"reinstated": {
+			[]string{">No longer suspended<", "An earlier suspension has ended. Tokens issued up to", "!ogged out everywhere"},
+			[]string{"Rejected: 401", "those issued up to", "!until"},
+		},
 	} {
 		t.Run(state, func(t *testing.T) {
 			p := newUserPages(t, state)
@@ -207,7 +214,16 @@ func TestTheFormsNameAWrongInput(t *testing.T) {
 	wantOnPage(t, p.post("check", url.Values{"token": {p.raw}, "require_type": {"refresh"}}), "not a refresh token")
 
 	nameAsIssuer := url.Values{"scope": {"iss"}, "iss": {apitest.Issuer}, "id": {"ada"}}
-	wantOnPage(t, p.post("revoke", nameAsIssuer), "has changed nothing", `value="ada"`)
+	wantOnPage(t, p.post("revoke", nameAsIssuer), "has changed nothing", "takes no identifier", `value="ada"`)
+	tooLong := strings.Repeat("x", rescind.MaxIDLen+1)
+	wantOnPage(t, p.post("user", url.Values{"sub": {tooLong}}), "not looked up: the user has")
+	wantOnPage(t, p.post("revoke", url.Values{"scope": {"sub"}, "id": {tooLong}}), "nothing: the identifier has")
+	wantOnPage(t, p.post("revoke", url.Values{"scope": {"sub"}, "token": {"ada"}}), "give its identifier instead")
+	for _, name := range []string{"scope", "iss", "id", "ack", "reason", "until"} {
+		form := url.Values{"scope": {"suspend"}, "id": {"ada"}}
+		form.Set(name, p.raw)
+		wantOnPage(t, p.post("revoke", form), "has changed nothing", "!"+p.raw)
+	}
 
 	noID := url.Values{"scope": {"jti"}, "token": {apitest.AccessToken(t, "jti", nil)}}
 	wantOnPage(t, p.post("revoke", noID), "The pasted token will be rejected.", "!sha256")
@@ -275,7 +291,7 @@ func TestTheFormRefusesWhatIsKnownToEndNothing(t *testing.T) {
 		"closest trusted issuer": {"scope": {"sub"}, "id": {"alice"}, "iss": {misspelt}},
 		"is not trusted":         {"scope": {"suspend"}, "id": {"alice"}, "iss": {misspelt}},
 		"can write any kid":      {"scope": {"kid"}, "id": {"alice"}},
-		"is a whole JWT":         {"scope": {"jti"}, "id": {p.raw}},
+		"not an identifier":      {"scope": {"jti"}, "id": {p.raw}},
 		"token has no sub":       {"scope": {"sub"}, "token": {apitest.AccessToken(t, "sub", nil)}},
 	} {
 		form.Set("reason", "spam")
@@ -292,7 +308,7 @@ func TestTheFormRefusesWhatIsKnownToEndNothing(t *testing.T) {
 	misprint := url.Values{"scope": {"suspend"}, "id": {"4\n2"}, "until": {"3d"}}
 	wantOnPage(t, p.post("revoke", misprint), `"4\n2"`, "Warning:")
 	wantOnPage(t, p.RevokeByForm(p.cookie, misprint).Body.String(),
-		"The request has failed: id is stored, but matches no token", "!"+unchanged, "!try again", `value="3d"`)
+		"The request has failed: the identifier is stored, but matches no token", "!"+unchanged, "!try again", `value="3d"`)
 
 	// A newline around a pasted name is no part of it.
 	pasted := url.Values{"scope": {"suspend"}, "id": {"42\n"}}

@@ -249,6 +249,9 @@ type router struct {
 
 // routePath returns the table's path that matches a request's path.
 func routePath(path string) string {
+	if path+"/" == dashboardPath {
+		return dashboardPath
+	}
 	for _, p := range []struct{ prefix, suffix, path string }{
 		{checkPath + "/", "", checkPath},
 		{dashboardPath, "", dashboardPath},

@@ -9,10 +9,8 @@ import (
 	"unicode/utf8"
 
 	"rescind"
+	"rescind/internal/logout"
 )
-
-// maxReason is the node's limit for a reason, in bytes.
-const maxReason = 512
 
 // request returns the revocation that a row of fields asks for.
 func (c *columns) request(fields []string, opts *Options) ([]byte, error) {
@@ -116,9 +114,9 @@ func (c *columns) checkIdentifier(id, scope string, opts *Options) error {
 	return findKeyPrefix(id, scope, opts)
 }
 
-// shortened cuts reason to the node's limit. A reason is only for the log, so it must not fail its row.
+// shortened cuts reason to the node's limit. A reason is only for the log, so its length must not fail its row.
 func shortened(reason string) string {
-	return strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
+	return strings.ToValidUTF8(reason[:min(len(reason), logout.MaxReason)], "")
 }
 
 // object is a JSON object that is being written. Empty values are left out.
