@@ -35,11 +35,12 @@ func findChromium(t *testing.T) string {
 	return ""
 }
 
-// newProfile starts a browser with cookies of its own, and returns its first tab.
+// newProfile starts a browser with cookies of its own, and returns its first tab. It blocks third-party cookies.
 func newProfile(t *testing.T, userAgent string) tab {
 	options := slices.Concat(chromedp.DefaultExecAllocatorOptions[:], []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(findChromium(t)),
 		chromedp.NoSandbox,
+		chromedp.Flag("test-third-party-cookie-phaseout", true),
 		chromedp.UserAgent(userAgent),
 		chromedp.WSURLReadTimeout(patience),
 	})
