@@ -144,7 +144,7 @@ func TestCheckASubject(t *testing.T) {
 	s.expect(1, "", "check --subject 7 --json", `"suspended":true`, `"suspended_until":"`+until)
 	s.expect(0, "", "check --subject 7 --iss ap", "not suspended", "does not trust the issuer")
 	s.expect(0, "", "reinstate 7")
-	s.expect(0, "", "check --subject 7", "not suspended", "logged out everywhere")
+	s.expect(0, "", "check --subject 7", "not suspended", "An earlier suspension has ended")
 
 	before := time.Now().Add(-time.Hour).UTC().Format(time.RFC3339)
 	s.expect(0, "", "revoke --scope sub --id 8 --issued-before "+before)
