@@ -14,6 +14,8 @@ func TestATokenAsTheReasonIsRefused(t *testing.T) {
 	raw := apitest.AccessToken(t)
 	claims := strings.Split(raw, ".")[1][:20]
 	for _, c := range []struct{ path, mediaType, fields string }{
+		{path: "/v1/revocations", mediaType: "application/json", fields: `"scope":"sub","id":"ada",`},
+		{path: "/v1/revocations/bulk", mediaType: "application/x-ndjson", fields: `"scope":"sub","id":"ada",`},
 		{path: "/v1/subjects/ada/suspend", mediaType: "application/json"},
 		{path: "/v1/subjects/ada/reinstate", mediaType: "application/json"},
 		{path: "/v1/subjects/ada/password-changed", mediaType: "application/json"},
