@@ -53,6 +53,7 @@ func newFollowerFeed(n *Node) *followerFeed {
 		f.limits, _ = f.cfg.Followers.Resolved() // Config.checkFollowers has already rejected invalid limits.
 		f.feed = follow.NewFeed(follow.FeedConfig{
 			Name: f.cfg.Name, Tell: f.heartbeat, Set: f.set, LegacyKey: f.set.LegacyKey, Snapshots: f.limits.Snapshots,
+			IsForReaders: f.set.IsForReaders,
 		})
 	}
 	return f

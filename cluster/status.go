@@ -36,10 +36,16 @@ type Status struct {
 	Members   []Member  // the other nodes
 	Room      int       // the maximum number of other members
 
-	Revocations map[rescind.Scope]int // the number of unexpired revocations, by scope
-	Total       int                   // the sum of Revocations
-	Max         int                   // the configured limit on Total
-	MaxBytes    int                   // the configured limit on Filter.Bytes; 0 means none
+	// Revocations counts the unexpired revocations, by scope. A user counts once, whether logged out, suspended or both.
+	Revocations map[rescind.Scope]int
+	Total       int // the sum of Revocations
+
+	// Records is the size of the list. It exceeds Total, because a revocation may take several records, and because the
+	// list also holds records of its own.
+	Records  int
+	Max      int // the configured limit on Records
+	MaxBytes int // the configured limit on Filter.Bytes; 0 means none
+
 	// InForce counts, by scope, the revocations that have taken effect on this node since it started, regardless of
 	// which node accepted them.
 	InForce [rescind.ScopeIss + 1]uint64

@@ -142,7 +142,7 @@ func TestModel(t *testing.T) {
 
 // checkSums compares the sum of each bucket with that of the records of a model.
 func checkSums(t *rapid.T, s *Set, model map[rescind.Digest]rescind.Record) {
-	want := newTally()
+	want := newTally(&s.roles)
 	for _, r := range model {
 		want.add(s.summing.Get(), r)
 	}
@@ -225,8 +225,8 @@ func TestNoFalseNegative(t *testing.T) {
 			want++
 		}
 	}
-	if s.Len() != want || s.Held(rescind.ScopeJTI) != want {
-		t.Errorf("Len() = %d, Held = %d, want %d", s.Len(), s.Held(rescind.ScopeJTI), want)
+	if s.Len() != want || s.Revocations(0)[rescind.ScopeJTI] != want {
+		t.Errorf("Len() = %d, Revocations = %d, want %d", s.Len(), s.Revocations(0)[rescind.ScopeJTI], want)
 	}
 }
 

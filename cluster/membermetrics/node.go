@@ -89,17 +89,17 @@ var ofNode = []metric[status]{
 			put(cluster.Has(s.Reasons, cluster.ReasonLifetimesDiffer), "lifetime")
 			put(cluster.Has(s.Reasons, cluster.ReasonSecretsDiffer), "secret")
 		}},
-	{"revocations", "Unexpired revocations on this node.", "scope",
+	{"revocations", "Unexpired revocations on this node; a logout or a ban counts once.", "scope",
 		func(s status, put put) {
 			for _, scope := range rescind.Scopes() {
 				put(s.Revocations[scope], scope.String())
 			}
 		}},
-	{"revocations_limit", "Number of revocations at which the node rejects new ones.", "",
+	{"revocations_limit", "Number of records at which the node rejects new revocations.", "",
 		func(s status, put put) { put(s.Max) }},
 	{
 		"revocations_used_ratio",
-		"Highest utilisation of the limits on revocation count, memory and shared stream size; at 1 the node rejects " +
+		"Highest utilisation of the limits on record count, memory and shared stream size; at 1 the node rejects " +
 			"new revocations.",
 		"",
 		func(s status, put put) { put(s.used()) }},
@@ -413,9 +413,9 @@ var ofTransport = []metric[delivery.Status]{
 		func(t delivery.Status, put put) { put(t.Errors, promtable.Label(t.Name)) }},
 }
 
-// used returns how much of its limits the live revocations take.
+// used returns how much of its limits the list takes.
 func (s status) used() float64 {
-	used := float64(s.Total) / float64(max(s.Max, 1))
+	used := float64(s.Records) / float64(max(s.Max, 1))
 	if s.MaxBytes > 0 {
 		used = max(used, float64(s.Filter.Bytes)/float64(s.MaxBytes))
 	}

@@ -97,7 +97,7 @@ func (l *link) refuse(err error) {
 		l.cfg.Logger.Error("refused a parent of another cluster; to move this follower there, restart it. "+
 			"If all members were rebuilt empty, this follower holds the last copy of their revocations, and a restart "+
 			"loses it. If it serves the admin API, which followguard does not, run 'rescind backup' first",
-			"node", l.cfg.Name, "error", err, "revocations", l.set.Len(), "refusals", c.refusals)
+			"node", l.cfg.Name, "error", err, "revocations", l.revocations().Total(), "refusals", c.refusals)
 	}
 }
 

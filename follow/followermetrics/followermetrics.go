@@ -47,7 +47,7 @@ var ofFollower = []metric{
 				put(s.Waits)
 			}
 		}},
-	{"revocations", "Unexpired revocations on this node.", "scope",
+	{"revocations", "Unexpired revocations on this node; a logout or a ban counts once.", "scope",
 		func(s status, put put) {
 			for _, scope := range rescind.Scopes() {
 				put(s.Revocations[scope], scope.String())

@@ -1,6 +1,9 @@
 package replica
 
-import "rescind"
+import (
+	"rescind"
+	"rescind/internal/protocol/recordfmt"
+)
 
 // ErrLogoutsOnly refuses a follower's write for which IsLogout is false. The text "(follow.writes)" is part of the
 // protocol: it keeps followers from sending the write again.
@@ -41,5 +44,5 @@ func (r *Replica) IsPlainUse(digests []rescind.Digest, session rescind.Record) b
 // namesToken reports whether d is the digest of a jti. It leaves out Rescind's own records of that scope, which retire
 // a signing key, or end all tokens from before the list's start time.
 func (r *Replica) namesToken(d rescind.Digest) bool {
-	return d.Scope() == rescind.ScopeJTI && d.Issuer() != r.Digest(startKey).Issuer()
+	return d.Scope() == rescind.ScopeJTI && d.Issuer() != r.Digest(recordfmt.StartKey).Issuer()
 }

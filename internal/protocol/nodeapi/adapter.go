@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/internal/base/rules"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Adapter makes a [Node] of any value. Its zero value stands for no node. A verifier keeps the Adapter itself, so that
@@ -34,6 +35,7 @@ type Adapter struct {
 	policy    interface{ MaxStaleness() time.Duration }
 	capacity  interface{ FreeCapacity() int }
 	strict    interface{ HasStrictMode() bool }
+	roles     interface{ AssignRole(string, recordfmt.Role) }
 	consumer  interface {
 		Consume(context.Context, rescind.Token, rescind.Mode) error
 	}
@@ -83,6 +85,7 @@ func Adapt(node any) *Adapter {
 	assign(&a.policy, node)
 	assign(&a.capacity, node)
 	assign(&a.strict, node)
+	assign(&a.roles, node)
 	assign(&a.suspensions, node)
 	assign(&a.raises, node)
 	assign(&a.pauses, node)
@@ -171,6 +174,12 @@ func (a *Adapter) Digest(key rescind.Key) rescind.Digest { return a.digester.Dig
 func (a *Adapter) MayHold(issuer string) func() bool { return a.holder.MayHold(issuer) }
 
 func (a *Adapter) Holdings() map[uint32]rescind.Holding { return a.holder.Holdings() }
+
+func (a *Adapter) AssignRole(issuer string, role recordfmt.Role) {
+	if a.roles != nil {
+		a.roles.AssignRole(issuer, role)
+	}
+}
 
 func (a *Adapter) HasCounters() bool { return a.explainer != nil }
 

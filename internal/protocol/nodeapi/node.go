@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/recordfmt"
 )
 
 // Node has all that a member or a follower offers. The node behind it may lack methods, as a wrapper that embeds an
@@ -43,6 +44,10 @@ type Node interface {
 	// MayHold and Holdings are those of a [Holder], and must not be called without HasHoldings.
 	MayHold(issuer string) func() bool
 	Holdings() map[uint32]rescind.Holding
+
+	// AssignRole tells the node what the records under an issuer name mean to an operator. It affects no check.
+	// Fallback: nothing happens, so the node may count those records as revocations.
+	AssignRole(issuer string, role recordfmt.Role)
 
 	// HasCounters reports whether the node is known to store a [rescind.Counter]. Rescind's own nodes do, and they all
 	// have Explain. Another node may drop the field Counter of a revocation, which would hide a reused token.

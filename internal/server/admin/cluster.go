@@ -131,6 +131,7 @@ type memberJSON struct {
 
 type revocationsJSON struct {
 	Total    int            `json:"total"`
+	Records  int            `json:"records"` // the size of the list, which Max limits
 	Max      int            `json:"max"`
 	Bytes    int            `json:"bytes"`
 	MaxBytes int            `json:"max_bytes"` // 0: none
@@ -182,7 +183,8 @@ func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 		Quorum:      newQuorum(st.Quorum),
 		Members:     membersOf(st.Members),
 		Revocations: revocationsJSON{
-			Total: st.Total, Max: st.Max, Bytes: st.Filter.Bytes, MaxBytes: st.MaxBytes, ByScope: byScope(st.Revocations),
+			Total: st.Total, Records: st.Records, Max: st.Max, Bytes: st.Filter.Bytes, MaxBytes: st.MaxBytes,
+			ByScope: byScope(st.Revocations),
 		},
 		Transports:  transportsOf(st),
 		Comparisons: comparisonsJSON(st.Comparisons),

@@ -150,7 +150,7 @@ func limits(v View) (found []Problem) {
 		what       string
 		used, most int
 	}{
-		{finding("near-limit"), finding("full-limit"), "%d revocations, and its limit is %d", v.Total, v.Max},
+		{finding("near-limit"), finding("full-limit"), "%d records, and its limit is %d", v.Records, v.Max},
 		{finding("near-memory"), finding("full-memory"), "%d bytes of revocations, and its limit is %d",
 			v.Filter.Bytes, v.MaxBytes},
 		{finding("near-store"), finding("full-store"),

@@ -35,6 +35,9 @@
 // missing, discard the response and repeat the request. You have 30 seconds to read each 512 KiB, and 15 minutes in
 // all.
 //
+// The body has every record that a check below looks up, so one logout may bring several. It lacks Rescind's own
+// records, except the list's start time and its raises. A response may have no records, even before "wait" has passed.
+//
 // Keep one record for each digest. Merge two by taking the later value of each time, so that order and repetition do
 // not matter.
 //

@@ -17,7 +17,8 @@ func TestStatusOfANodeInTrouble(t *testing.T) {
 		w.Write(
 			[]byte(
 				`{"cluster": "shop", "name": "n1", "version": "v9", "uptime_ms": 3723004.5, "ready": false, "staleness_ms": null,
-			"members": [{"state": "silent"}, {"state": "alive"}, {"state": "alive"}], "revocations": {"total": 7, "max": 9},
+			"members": [{"state": "silent"}, {"state": "alive"}, {"state": "alive"}],
+			"revocations": {"total": 7, "records": 8, "max": 9},
 			"carriers": [{"name": "gossip", "connected": true}, {"name": "nats", "connected": false, "last_error": "no\n\t* route"}],
 			"followers": {"total": 6, "most": 9, "stalest": {"name": "pod", "staleness_ms": 7000}, "connected": [
 				{"name": "loading", "staleness_ms": null, "stalest": null},
@@ -38,6 +39,7 @@ version      v9, up 1 h 2 min
 ready        false
 staleness    unknown
 revocations  7 of 9
+capacity     88.9 % in use
 members      2 alive, 1 silent (not counting this node)
 followers    2 of 9 connected, 6 including those below relays
              ├─ relay, 300 ms

@@ -1,0 +1,80 @@
+package filter
+
+// This file tells what people did from the other records; see recordfmt.Role. No check reaches this code.
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"rescind"
+	"rescind/internal/protocol/recordfmt"
+)
+
+// roles knows the issuer names that determine the role of their records. The zero value knows none.
+type roles struct {
+	mu       sync.RWMutex // guards byIssuer
+	byIssuer map[uint32]recordfmt.Role
+
+	// version grows when the role of a record that the set holds may have changed.
+	version atomic.Uint64
+}
+
+func (x *roles) of(r rescind.Record) recordfmt.Role {
+	named := r.Digest
+	if recordfmt.IsDecision(r) {
+		named = recordfmt.DecisionOf(r).Subject
+	}
+
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	return max(x.byIssuer[named.Issuer()], recordfmt.RoleOf(r))
+}
+
+// assign reports whether it has changed the role of the issuer with these bits. Two names may have the same bits by
+// chance. The more visible role then wins, so that readers of the feed miss no revocation.
+func (x *roles) assign(issuer uint32, role recordfmt.Role) (isChanged bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	former, isKnown := x.byIssuer[issuer]
+	if isKnown && former <= role {
+		return false
+	}
+
+	if x.byIssuer == nil {
+		x.byIssuer = map[uint32]recordfmt.Role{}
+	}
+	x.byIssuer[issuer] = role
+	return role != former
+}
+
+// AssignRole gives a role to the records under an issuer name, also to those that the set already holds. The set knows
+// recordfmt.InternalIssuers by itself.
+func (s *Set) AssignRole(issuer string, role recordfmt.Role) {
+	bits := s.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: issuer}).Issuer()
+	isChanged := s.roles.assign(bits, role)
+	if isChanged && s.MayHold(issuer)() { // MayHold comes second, so a record that it misses finds the new role.
+		s.roles.version.Add(1)
+	}
+}
+
+// IsReported reports whether r, which the set has just merged, appears in events and in the counts of events.
+//
+// A suspension and a reinstatement each store a logout of the subject while the subject is suspended. That logout adds
+// nothing to the decision, so only the decision is reported.
+func (s *Set) IsReported(r rescind.Record) bool {
+	if s.roles.of(r) != recordfmt.Deed {
+		return false
+	}
+	endsSubject := r.Digest.Scope() == rescind.ScopeSub && !recordfmt.IsDecision(r)
+	return !endsSubject || !s.Decision(r.Digest).Covers(r.IssuedBefore)
+}
+
+// IsForReaders reports whether a reader of the feed gets r.
+func (s *Set) IsForReaders(r rescind.Record) bool {
+	if s.roles.of(r) != recordfmt.Bookkeeping {
+		return true
+	}
+	isStartTime := r.Digest == s.creation || r.Digest == s.Digest(recordfmt.StartKey)
+	isRaise := recordfmt.RaiseOf(r).At != 0
+	return isStartTime || isRaise
+}
