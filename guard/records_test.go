@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"testing"
 
-	"rescind"
 	"rescind/cluster"
 	"rescind/guard"
 )
@@ -19,10 +18,8 @@ func TestRepeatedLogoutsShareTheirRecords(t *testing.T) {
 		for i := range 3 {
 			call(handler, "/", mint(claims{"sub": "ada", "sid": fmt.Sprint(records), "jti": fmt.Sprint(records, i)}))
 		}
-		status := node.Status()
-		links := min(1, status.Revocations[rescind.ScopeJTI]) // The guard links its issuer's name in the background.
-		if got := status.Total - links; got != records {
-			t.Fatalf("the node holds %d records, want %d", got, records)
+		if got := node.Status().Total; got != records {
+			t.Fatalf("the node counts %d revocations, want %d", got, records)
 		}
 	}
 }

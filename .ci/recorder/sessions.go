@@ -111,7 +111,7 @@ func logIn(node *cluster.Node) *clients {
 func (c *clients) refresh(round int) {
 	time.Sleep(time.Until(c.due))
 	for _, s := range c.sessions {
-		before := c.node.Status().Total
+		before := c.node.Status().Records
 		for range s.habit[round] {
 			must(c.guards[s.RetryUntilUsed].Rotate(ctx, s.Tokens[len(s.Tokens)-1]))
 			s.mintNext()
@@ -120,7 +120,7 @@ func (c *clients) refresh(round int) {
 		if round == 0 {
 			want += 2
 		}
-		added := int(c.node.Status().Total - before)
+		added := int(c.node.Status().Records - before)
 		countsYoungTokens := s.habit[round] > 1 && added == want+1 // The later releases have a third counter for that.
 		if added != want && !countsYoungTokens {
 			log.Fatalf("session %s has added %d records, want %d; it may have no counters", s.ID, added, want)

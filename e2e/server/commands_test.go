@@ -72,8 +72,8 @@ func TestCommands(t *testing.T) {
 	c.says(2, "no token", "", "check")
 
 	// Print tables.
-	fixtures.Eventually(t, "the status counts five revocations, and the link of the issuer's name", func() bool {
-		return strings.Contains(c.says(0, "revocations  ", "", "status"), "revocations  6 of")
+	fixtures.Eventually(t, "the status counts five revocations", func() bool {
+		return strings.Contains(c.says(0, "revocations  ", "", "status"), "revocations  5 of")
 	})
 	c.says(0, "NAME", "", "members")
 	var view struct{ Members []any }

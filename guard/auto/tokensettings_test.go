@@ -69,7 +69,7 @@ func testLoweringLifetimeAndRollingBackRevivesNothing(t *testing.T, via entrance
 	first := via.startWith(t, shortLived, environ...)
 	fixtures.Eventually(t, "both report the difference, and the list has the lifetime", func() bool {
 		return old.reports(cluster.ReasonLifetimesDiffer) && first.reports(cluster.ReasonLifetimesDiffer) &&
-			first.node.Status().Total > 0
+			first.node.Status().Records > 0
 	})
 	old.stop(t)
 	fixtures.Eventually(t, "the finding clears", func() bool { return !first.reports(cluster.ReasonLifetimesDiffer) })

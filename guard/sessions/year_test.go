@@ -59,7 +59,7 @@ func TestAYearOfSessions(t *testing.T) {
 			}
 			if time.Since(start) >= time.Duration(len(rows)+1)*month {
 				rows = append(rows, len(a.rows()))
-				records = append(records, node.Status().Total)
+				records = append(records, node.Status().Records)
 			}
 		}
 		t.Logf("%d users, %d refreshes; at the end of each month: rows %v, records %v", users, y.refreshes, rows, records)

@@ -58,17 +58,16 @@ func clockOffBy(d time.Duration) func(*follower.Config) {
 	return func(c *follower.Config) { c.Now = func() time.Time { return time.Now().Add(d) } }
 }
 
-// accepted counts the records about subjects that member has accepted.
-func accepted(member *cluster.Node) uint64 { return member.Status().Accepted[rescind.ScopeSub] }
-
 // wakeAndDrain wakes f, and waits until member has stored the records of the waiting write.
 func wakeAndDrain(t *testing.T, f *freezer, member *cluster.Node) {
 	t.Helper()
-	before := accepted(member)
+	feed, _ := member.Feed()
+	before := must(feed.Read(t.Context(), ""))
+	recordsOf(t, before)
 	f.wake()
-	fixtures.Eventually(t, "the member has handled the late copy", func() bool {
-		return accepted(member) > before
-	})
+	if len(recordsOf(t, must(feed.Read(patient(t), before.After)))) == 0 {
+		t.Fatal("the member has not handled the late copy")
+	}
 	for i := range 2 { // A decision has up to two records, and each waits for a commit.
 		must(member.Revoke(patient(t), revocation(fmt.Sprint("commit ", i)), rescind.AckAll))
 	}

@@ -135,8 +135,10 @@ func TestRefreshLoopLeavesCapacityForLogouts(t *testing.T) {
 			}
 			member, i := start()
 			chain := refreshed(t, i, "mallory", c.limit+100)
-			if n := member.Status().Revocations; n[rescind.ScopeSID] != 1 || n[rescind.ScopeJTI] > 1 {
-				t.Errorf("the list holds %v; want the session's counter, and at most the name of the buckets", n)
+			before := member.Status()
+			if before.Total != 0 || before.Records > 2 {
+				t.Errorf("the list has %d revocations and %d records; want the session's counter, and at most the name of "+
+					"the buckets", before.Total, before.Records)
 			}
 			if _, err := i.LogoutAll(patient(t), "alice", rescind.AckDefault); err != nil {
 				t.Errorf("another user cannot log out: %v", err)
@@ -146,8 +148,9 @@ func TestRefreshLoopLeavesCapacityForLogouts(t *testing.T) {
 				member, i = start()
 			}
 			wantRetryAndReuse(t, i, chain)
-			if n := member.Status().Revocations[rescind.ScopeSID]; n != 2 {
-				t.Errorf("the ended session has %d records", n)
+			const ofUser, ofSession = 2, 1
+			if added := member.Status().Records - before.Records; added != ofUser+ofSession {
+				t.Errorf("the ends of a user and of a session have added %d records", added)
 			}
 		})
 	}
@@ -184,7 +187,7 @@ func TestReuseStopsRefreshesWhileTheListIsFull(t *testing.T) {
 		}
 		must(0, member.SetPolicy(cluster.Policy{MaxRevocations: 10}))
 		_, err = asked.Refresh(patient(t), chain[0].RefreshToken)
-		if n := member.Status().Revocations[rescind.ScopeSID]; n != 2 || errors.Is(err, rescind.ErrFull) {
+		if n := member.Status().Records; n != 2 || errors.Is(err, rescind.ErrFull) {
 			t.Errorf("an older token, once there is room: %v; the session has %d records", err, n)
 		}
 	}

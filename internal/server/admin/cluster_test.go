@@ -23,7 +23,7 @@ func TestClusterView(t *testing.T) {
 		`{"name":"b","origin":"00000000000000bb","epoch":2,"state":"silent","staleness_ms":120,"last_heard_ms":1000,` +
 			`"behind":4,"unacked":5,"clock_skew_ms":-1500,"clock_error_ms":120}`,
 		`"name":"c","origin":"00000000000000cc","epoch":0,"state":"alive","staleness_ms":null,"last_heard_ms":10`,
-		`"total":9,"max":1000`, `"jti":7`, `"kid":0`,
+		`"total":9,"records":12,"max":1000`, `"jti":7`, `"kid":0`,
 		`"counters":{"revoked":1,"applied":2,"repairs":3,"state_requests":4,"swept":5,"refused":6,`, `"malformed":7,`,
 		`"dropped":9,"commits":8,"waits":10,"wait_timeouts":11,"waits_refused":12,"too_stale":13,"healed":17,`,
 		`"unsound":18,"other_version":19,"turned_away":0,"streams_crowded_out":0,`,

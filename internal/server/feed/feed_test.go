@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -28,7 +29,9 @@ func (n *node) Feed() (*follow.Feed, []string) { return n.feed, []string{"of-the
 
 func newNode(told follow.Told) *node {
 	n := &node{set: filter.New(filter.Options{Key: [32]byte{1}})}
-	n.feed = follow.NewFeed(follow.FeedConfig{Set: n.set, Tell: func() follow.Told { return told }})
+	n.feed = follow.NewFeed(follow.FeedConfig{
+		Set: n.set, IsForReaders: n.set.IsForReaders, Tell: func() follow.Told { return told },
+	})
 	return n
 }
 
@@ -169,6 +172,27 @@ func TestReadersAreRefused(t *testing.T) {
 	} {
 		if w := ask(c.n, c.query, c.token); w.Code != c.want {
 			t.Errorf("%s: %d, want %d: %s", name, w.Code, c.want, w.Body)
+		}
+	}
+}
+
+// The list's own records fill several parts of each response, so some parts are empty.
+func TestReaderGetsAllBehindBookkeeping(t *testing.T) {
+	n := newNode(follow.Told{})
+	n.holds(0)
+	after := ask(n, "", secret).Header().Get(After)
+
+	for i := range 50_000 {
+		key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: recordfmt.RetiredKeyIssuer, ID: strconv.Itoa(i)}
+		own := rescind.Record{Digest: n.set.Digest(key), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41}
+		n.set.Merge(own)
+		n.feed.Append(own)
+	}
+	n.add("a", "b")
+
+	for _, query := range []string{"", "after=" + after} {
+		if got := records(t, ask(n, query, secret)); got != 2 {
+			t.Errorf("the query %q brings %d records, want the two logouts", query, got)
 		}
 	}
 }

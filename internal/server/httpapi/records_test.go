@@ -220,7 +220,7 @@ func TestRecordsThatAClientCanAdd(t *testing.T) {
 					t.Fatalf("round %d: %d %s", i, rec.Code, rec.Body)
 				}
 			}
-			if got, want := r.node.Status().Total, c.once+rounds*c.each; got != want {
+			if got, want := r.node.Status().Records, c.once+rounds*c.each; got != want {
 				t.Errorf("%d rounds have added %d records, want %d", rounds, got, want)
 			}
 		})

@@ -22,7 +22,7 @@ type Revocations struct {
 func revocationRows(c *Config) []setting {
 	return []setting{
 		sharedRow(settingtext.MaxRevocations, &c.Revocations.Max, strconv.Itoa,
-			"maximum number of unexpired revocations; at this limit new ones are refused; with a memory limit (see "+
+			"maximum number of unexpired records; at this limit new revocations are refused; with a memory limit (see "+
 				"memory.limit), the default is the number that fits; with guard/auto, it is the number that fits into a "+
 				"sixteenth of the container's limit or of GOMEMLIMIT", live, auto).membersOnly(followerHoldsAll),
 		row("revocations.issuer-share", 50, number(&c.Revocations.IssuerShare, 0, 100),
