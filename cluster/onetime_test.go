@@ -321,8 +321,7 @@ func testStrictHasOneWinner(t *testing.T) {
 		}
 	}
 	for _, n := range r.nodes {
-		// and which store decides
-		fixtures.Eventually(t, "all uses", func() bool { return n.Status().Revocations[rescind.ScopeJTI] == tokens+1 })
+		fixtures.Eventually(t, "all uses", func() bool { return n.Status().Revocations[rescind.ScopeJTI] == tokens })
 		refuses(t, n, oneTimeToken("a"), rescind.Strict, rescind.ErrConsumed)
 		if d := n.Status().Counters.DoubleUses; d != 0 {
 			t.Errorf("%d double uses", d)

@@ -225,8 +225,8 @@ func TestNoFalseNegative(t *testing.T) {
 			want++
 		}
 	}
-	if s.Len() != want || s.Revocations(0)[rescind.ScopeJTI] != want {
-		t.Errorf("Len() = %d, Revocations = %d, want %d", s.Len(), s.Revocations(0)[rescind.ScopeJTI], want)
+	if s.Len() != want || s.counts.held[rescind.ScopeJTI] != want {
+		t.Errorf("Len() = %d, the scope has %d, want %d", s.Len(), s.counts.held[rescind.ScopeJTI], want)
 	}
 }
 

@@ -26,7 +26,7 @@ func TestUsedRatio(t *testing.T) {
 			{40, 100, 80, 100, []string{"rescind_revocations_used_ratio 0.8\n", "rescind_revocations_bytes_limit 100\n"}},
 			{90, 100, 80, 100, []string{"rescind_revocations_used_ratio 0.9\n"}},
 		} {
-			r.Node.State = cluster.Status{Total: c.total, Max: c.max, MaxBytes: c.maxBytes,
+			r.Node.State = cluster.Status{Records: c.total, Max: c.max, MaxBytes: c.maxBytes,
 				Filter: filter.Stats{Bytes: c.bytes}}
 			page := r.Do("GET", "/metrics", "", "", "").Body.String()
 			for _, want := range c.want {
@@ -38,7 +38,7 @@ func TestUsedRatio(t *testing.T) {
 				t.Errorf("%+v: a limit of bytes", c)
 			}
 		}
-		r.Node.State = cluster.Status{Total: 6, Max: 1000, Store: cluster.StoreStats{SharedBytes: 950, SharedLimit: 1000}}
+		r.Node.State = cluster.Status{Records: 6, Max: 1000, Store: cluster.StoreStats{SharedBytes: 950, SharedLimit: 1000}}
 		full := r.Do("GET", "/metrics", "", "", "").Body.String()
 		for _, want := range []string{
 			"rescind_revocations_used_ratio 0.95\n", "rescind_store_stream_bytes 950\n",
