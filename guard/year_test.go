@@ -86,7 +86,8 @@ func TestAYearOfRefreshes(t *testing.T) {
 				var memory runtime.MemStats
 				runtime.GC()
 				runtime.ReadMemStats(&memory)
-				t.Logf("month %d begins with %d records and %d MiB of heap", len(peaks), node.Status().Records, memory.HeapAlloc>>20)
+				t.Logf("month %d begins with %d records and %d MiB of heap", len(peaks), node.Status().Records,
+					memory.HeapAlloc>>20)
 				if memory.HeapAlloc > 64<<20 && *yearDays > 0 {
 					t.Error("the heap may grow to twice that, which exceeds 128 MiB")
 				}

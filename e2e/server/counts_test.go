@@ -147,7 +147,7 @@ func (s *countedSite) runUsers(prefix string) {
 	s.act(s.second, subjects+"trent/reinstate", site.AdminToken, "reinstated")
 }
 
-// watchUsers is runUsers, and checks that 'rescind watch' and the dashboard list its events at each node, and no others.
+// watchUsers is runUsers, and checks that 'rescind watch' and the dashboard list just its events at each node.
 func (s *countedSite) watchUsers(prefix string) {
 	watchers := map[*site.Node]*launch.Process{}
 	for _, n := range s.nodes {
