@@ -3,9 +3,10 @@ package guard_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"testing"
+	"time"
 
-	"rescind"
 	"rescind/cluster"
 	"rescind/guard"
 )
@@ -19,10 +20,38 @@ func TestRepeatedLogoutsShareTheirRecords(t *testing.T) {
 		for i := range 3 {
 			call(handler, "/", mint(claims{"sub": "ada", "sid": fmt.Sprint(records), "jti": fmt.Sprint(records, i)}))
 		}
-		status := node.Status()
-		links := min(1, status.Revocations[rescind.ScopeJTI]) // The guard links its issuer's name in the background.
-		if got := status.Total - links; got != records {
-			t.Fatalf("the node holds %d records, want %d", got, records)
+		if got := node.Status().Total; got != records {
+			t.Fatalf("the node counts %d revocations, want %d", got, records)
 		}
+	}
+}
+
+// These tokens make each call store several records: they have auth_time, and name their user twice.
+func TestALogoutAndABanCountOnceEach(t *testing.T) {
+	t.Parallel()
+	node := openMember(t, cluster.Config{DataDir: t.TempDir()})
+	g := newGuard(t, node, guard.Config{UserClaim: "uid"})
+	events := node.Watch(t.Context())
+	login := time.Now().Unix()
+
+	eve := mint(claims{"sub": "eve@shop.example", "uid": "eve", "sid": "1", "auth_time": login})
+	want(t, call(me(g), "/", eve), 200, "")
+	ada := mint(claims{"sub": "ada@shop.example", "uid": "ada", "sid": "2", "auth_time": login})
+	want(t, call(g.Logout, "/", ada), 200, "")
+	wantErr(t, g.Suspend(t.Context(), "eve"), nil)
+
+	status := node.Status()
+	if status.Total != 2 || status.Counters.Revoked != 2 || status.Records < 5 {
+		t.Errorf("the node counts %v, has accepted %v, and holds %d records", status.Revocations, status.Accepted,
+			status.Records)
+	}
+
+	node.Close()
+	var kinds []cluster.EventKind
+	for e := range events {
+		kinds = append(kinds, e.Kind)
+	}
+	if !slices.Equal(kinds, []cluster.EventKind{cluster.EventRevoked, cluster.EventDecided, cluster.EventEnded}) {
+		t.Errorf("the events are %v", kinds)
 	}
 }
