@@ -180,22 +180,17 @@ func tiles(st cluster.Status) (first, internals []tile) {
 	}
 	limit := "no limit"
 	if st.Max > 0 {
-		limit = fmt.Sprintf("%.1f %% of the limit of %s", 100*float64(st.Total)/float64(st.Max), showCount(st.Max))
+		limit = fmt.Sprintf("the list is %.1f %% full", 100*float64(st.Records)/float64(st.Max))
 	}
 	perRecord := ""
-	if st.Total > 0 {
-		perRecord = fmt.Sprintf("%.0f bytes per revocation", float64(st.Filter.Bytes)/float64(st.Total))
-	}
-	batch := ""
-	if st.Counters.Commits > 0 {
-		batch = fmt.Sprintf("%.1f revocations per commit, all synced",
-			float64(st.Counters.Revoked+st.Counters.Applied)/float64(st.Counters.Commits))
+	if st.Records > 0 {
+		perRecord = fmt.Sprintf("%.0f bytes per record", float64(st.Filter.Bytes)/float64(st.Records))
 	}
 	first = []tile{
 		reachTile(st),
 		{"Staleness", showStaleness(st.Staleness.Bound, st.Staleness.Known), note},
 		{"Live revocations", showCount(st.Total), limit},
-		{"Accepted here", showCount(st.Counters.Revoked), showCount(st.Counters.Applied) + " came from other nodes"},
+		{"Accepted here", showCount(st.Counters.Revoked), "since this node started"},
 	}
 	internals = []tile{
 		{"Filter fill", fmt.Sprintf("%.1f %%", 100*st.Filter.Fill),
@@ -211,7 +206,7 @@ func tiles(st cluster.Status) (first, internals []tile) {
 	if st.InMemory {
 		return append(first, listTile(st)), internals
 	}
-	return first, append(internals, tile{"Commits to disk", showCount(st.Counters.Commits), batch})
+	return first, append(internals, tile{"Commits to disk", showCount(st.Counters.Commits), "all synced"})
 }
 
 // listTile shows the start time of a list that is kept in memory.
