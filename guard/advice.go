@@ -65,8 +65,20 @@ func warningsInFields[T any](find func(string, T) []string) func(string, T) []st
 	}
 }
 
-// adviceFor returns the change of the tokens or of Config that cures a refusal.
+// adviceFor returns the changes of the tokens or of Config that cure a refusal.
 func adviceFor(refusal *token.Error) string {
+	firstAdvice, rest, hasMore := strings.Cut(refusal.Advice, problem.Also)
+	if !hasMore {
+		return adviceForOne(refusal)
+	}
+
+	first := *refusal
+	first.Advice = firstAdvice
+	return adviceForOne(&first) + problem.Also + inFields.Replace(rest)
+}
+
+// adviceForOne is adviceFor for a refusal with a single cause.
+func adviceForOne(refusal *token.Error) string {
 	const ownParser = "verify such tokens yourself, and call CheckClaims (guard.Config.OwnParser)"
 	const oldRefreshSecret = "list an old RefreshSecret in guard.Config.Issuer.RefreshSecrets, because OtherSecrets " +
 		"would make its tokens access tokens"
@@ -88,9 +100,6 @@ func adviceFor(refusal *token.Error) string {
 	case is(token.ErrSignature):
 		return "if you sign with several secrets, set guard.Config.RefreshSecret or OtherSecrets; " + oldRefreshSecret +
 			"; with a key for each user, " + ownParser
-	case is(token.ErrNotReady) && refusal.Check == "audience":
-		return "list this service's aud in guard.Config.Issuer.Audience, or set guard.Config.Issuer.AllowAnyAudience if " +
-			"the tokens for every API may pass"
 	case is(token.ErrAudience):
 		return "if this service is to accept or log out such tokens, list all their audiences in " +
 			"guard.Config.Issuer.Audience, and put token.RequireAudience with its own audience on its routes " +

@@ -44,7 +44,8 @@ var applications = []application{{
 	refresh: `{"id":"$user","exp":$exp}`, refreshLife: week, secondSecret: true,
 	told: "UserClaim sid AccessLifetime RefreshSecret",
 	config: guard.Config{
-		UserClaim: "id", RefreshSecret: refreshSecret, Issuer: token.TrustedIssuer{AccessLifetime: 2 * time.Hour},
+		UserClaim: "id", RefreshSecret: refreshSecret,
+		Issuer: token.TrustedIssuer{AccessLifetime: 2 * time.Hour, RefreshLifetime: week},
 	},
 }, {
 	source:     "techschool/simplebank token/payload.go",
@@ -90,7 +91,8 @@ var applications = []application{{
 	refresh: `{"refresh_uuid":"$random","user_id":$user,"exp":$exp}`, refreshLife: week, secondSecret: true,
 	told: "UserClaim sid AccessLifetime RefreshSecret",
 	config: guard.Config{
-		UserClaim: "user_id", RefreshSecret: refreshSecret, Issuer: token.TrustedIssuer{AccessLifetime: 15 * time.Minute},
+		UserClaim: "user_id", RefreshSecret: refreshSecret,
+		Issuer: token.TrustedIssuer{AccessLifetime: 15 * time.Minute, RefreshLifetime: week},
 	},
 }, {
 	source: "AlistGo/alist server/common/auth.go",
@@ -166,19 +168,17 @@ func TestPublicApplications(t *testing.T) {
 
 func (a application) isToldTheCures(t *testing.T) {
 	var told strings.Builder
-	for _, allowed := range [][]string{nil, {"sub"}} { // A refusal names one missing claim at a time.
-		g, login := a.open(t, guard.Config{AllowMissing: allowed}, &told), time.Now()
-		for range 2 { // the login, and its first renewal
-			d := a.issue("7", "", login)
-			// To the guard, a token with an unknown key is a forgery. The cure is then in the error, and not in the log.
-			if _, err := g.Check(t.Context(), d.access.Raw); a.keyPerUser {
-				fmt.Fprintln(&told, err)
-			}
-			if _, err := g.CheckRefresh(t.Context(), d.refresh.Raw); a.secondSecret {
-				fmt.Fprintln(&told, err)
-			}
-			time.Sleep(time.Second)
+	g, login := a.open(t, guard.Config{}, &told), time.Now()
+	for range 2 { // the login, and its first renewal
+		d := a.issue("7", "", login)
+		// To the guard, a token with an unknown key is a forgery. The cure is then in the error, and not in the log.
+		if _, err := g.Check(t.Context(), d.access.Raw); a.keyPerUser {
+			fmt.Fprintln(&told, err)
 		}
+		if _, err := g.CheckRefresh(t.Context(), d.refresh.Raw); a.secondSecret {
+			fmt.Fprintln(&told, err)
+		}
+		time.Sleep(time.Second)
 	}
 	for cure := range strings.FieldsSeq(a.told) {
 		if !strings.Contains(told.String(), cure) {

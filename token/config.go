@@ -186,8 +186,9 @@ type TrustedIssuer struct {
 	// of them is refused with ErrType, whatever else allows it. Use it if only the other tokens have a mark.
 	RefuseClaims []string `json:"refuse-claims" yaml:"refuse-claims"`
 
-	// RefuseMissing lists those of "sub", "iat" and "sid" without which checks refuse a token with ErrNotReady. A guard
-	// derives the list from its Config.AllowMissing, which has the rules.
+	// RefuseMissing lists those of "sub", "iat", "sid" and "refresh iat" without which checks refuse a token with
+	// ErrNotReady. "iat" concerns only access tokens. A guard derives the list from its Config.AllowMissing, which has
+	// the rules, and 'rescind serve' derives it from allow-missing.
 	RefuseMissing []string `json:"-" yaml:"-"`
 
 	// AllowIDTokens accepts tokens that look like ID tokens: those with nonce, at_hash or c_hash, and those whose typ
@@ -212,9 +213,9 @@ type TrustedIssuer struct {
 	// RefreshLifetime is AccessLifetime for refresh tokens. If it is 0, a guard derives it from its Lifetime.
 	RefreshLifetime time.Duration `json:"-" yaml:"-"`
 
-	// RefreshWindow is how long after exp the application still refreshes a token. Revocations of the token last that
-	// much longer, and a RefreshVerifier accepts it until then. A token's lifetime plus RefreshWindow must fit within
-	// the maximum lifetime.
+	// RefreshWindow is how long after exp the application still refreshes a token. A RefreshVerifier accepts the token
+	// until then. A token's lifetime plus RefreshWindow must fit within the maximum lifetime. The token's revocation
+	// lasts for all of that maximum, so that a longer window does not revive the token.
 	RefreshWindow time.Duration `json:"refresh-window" yaml:"refresh-window"`
 
 	// IssuedAtPrecision is the unit to which the issuer rounds iat down, at most 1 s. It decides what happens to

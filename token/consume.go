@@ -58,7 +58,7 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 
 func (v *Verified) asUsed() rescind.Token {
 	used := v.Token
-	used.ExpiresAt = rescind.MillisOf(v.lastExpiry())
+	used.ExpiresAt = rescind.MillisOf(v.recordExpiry())
 	if c := v.verifier.config.Checker; c != nil && v.renewedAt != 0 && c.Check(used) == rescind.Predated {
 		used.IssuedAt = v.listedAt() // No record covers the login, or the verdict would be Revoked.
 	}

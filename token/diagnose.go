@@ -93,7 +93,7 @@ func (rep Reporter) readRefused(raw string) (t refusedToken) {
 	}
 	if c, err := splitCompact(raw, rep.v.config.MaxTokenBytes); err == nil {
 		t.header, t.payload = c.header, c.payload
-		t.claims, _ = parseClaims(c.payload, rep.v.config.MaxDepth)
+		t.claims, _ = readClaims(c.payload, rep.v.config.MaxDepth)
 		t.issuer = trust.names.find(t.claims.iss)
 	}
 	return t

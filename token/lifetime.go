@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/duration"
 	"rescind/internal/protocol/nodeapi"
 )
 
@@ -53,6 +54,22 @@ func (v *Verifier) expiry(a *signedToken, r verifyOptions) rescind.Millis {
 		return a.claims.iat.Add(min(r.withoutExp, v.maxLifetime(), v.node.LifetimeAt(a.claims.iat)))
 	}
 	return a.claims.iat.Add(min(v.maxLifetime(), v.node.LifetimeAt(a.claims.iat)))
+}
+
+// recordExpiry returns until when the revocation of this one token must last. A refresh window may be raised later, or
+// be longer at another node. So the record of a token with a window lasts as long as any window could, which horizon
+// bounds. The result is the same for each repeat of a logout, unless the token has no time of issue.
+func (v *Verified) recordExpiry() time.Time {
+	if v.issuer == nil || v.refreshWindow() == 0 {
+		return v.lastExpiry()
+	}
+
+	issued := v.Token.ExpiresAt
+	if v.hasIat {
+		issued = max(v.listedAt(), v.refreshedAt)
+	}
+	issued = min(issued, rescind.MillisOf(v.at))
+	return duration.Later(v.lastExpiry(), issued.Add(v.verifier.clusterLifetime()).Time())
 }
 
 // checkLifetime refuses a token that could outlive its own revocation.

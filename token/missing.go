@@ -1,6 +1,7 @@
 package token
 
-// This file refuses the tokens that need a missing claim or a missing setting.
+// This file refuses the tokens that need a missing claim or a missing setting. One refusal names all that a token
+// needs, so that a team does not learn of one setting in each rollout.
 
 import (
 	"errors"
@@ -8,34 +9,77 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/internal/base/problem"
+	"rescind/internal/base/rules"
 )
 
-// These refusals have the status 503. A setting cures each of them, so the client must keep its token.
+// need is a reason to refuse a token that a setting would cure.
+type need struct {
+	check, claim, reason string
+	cure, guardCure      string // in the names of a settings file, and in those of guard.Config
+}
+
 var (
-	errNoUser = refuseClaim(ErrNotReady, "claims", "sub", "the token names no user, so a ban would miss it",
-		`set guard.Config.UserClaim to the claim that names the user, or add "sub" to guard.Config.AllowMissing`)
-	errNoIat = refuseClaim(ErrNotReady, "claims", "iat", "the token has no iat, so a logout cannot tell its age",
-		`add iat to the tokens, set guard.Config.Issuer.AccessLifetime if they all last equally long, or add "iat" to `+
-			`guard.Config.AllowMissing`)
-	errNoSession = refuseClaim(ErrNotReady, "claims", "sid",
-		"the refresh token has no sid, so the logout of its access token would miss it",
-		`give all tokens of a login the same random sid, or add "sid" to guard.Config.AllowMissing`)
+	needUser = &need{
+		check: "claims", claim: "sub", reason: "the token names no user, so a ban would miss it",
+		cure:      "set subject-claim to the claim that names the user, or add sub to allow-missing",
+		guardCure: `set guard.Config.UserClaim to the claim that names the user, or add "sub" to guard.Config.AllowMissing`,
+	}
+	needIat = &need{
+		check: "claims", claim: "iat", reason: "the token has no iat, so a logout cannot tell its age",
+		cure: "add iat to the tokens, set access-lifetime if they all last equally long, or add iat to allow-missing",
+		guardCure: "add iat to the tokens, set guard.Config.Issuer.AccessLifetime if they all last equally long, " +
+			`or add "iat" to guard.Config.AllowMissing`,
+	}
+	needRefreshIat = &need{
+		check: "claims", claim: "iat", reason: "the refresh token has no iat, so a logout cannot tell its age",
+		cure: "add iat to the refresh tokens, or add iat to allow-missing",
+		guardCure: "add iat to the refresh tokens, set guard.Config.Issuer.RefreshLifetime if they all last equally " +
+			`long, or add "iat" to guard.Config.AllowMissing`,
+	}
+	needSession = &need{
+		check: "claims", claim: "sid",
+		reason:    "the refresh token has no sid, so the logout of its access token would miss it",
+		cure:      "give all tokens of a login the same random sid, set session-claim, or add sid to allow-missing",
+		guardCure: `give all tokens of a login the same random sid, or add "sid" to guard.Config.AllowMissing`,
+	}
+	needAudience = &need{
+		check: "audience", claim: "aud",
+		reason: "the token has aud, but its issuer has no audience here; set audience, or allow-any-audience",
+		cure: "list this service's aud in the issuer's audience, or set allow-any-audience if the tokens for every API " +
+			"may pass (in Go, TrustedIssuer.Audience or AllowAnyAudience)",
+		guardCure: "list this service's aud in guard.Config.Issuer.Audience, or set guard.Config.Issuer.AllowAnyAudience " +
+			"if the tokens for every API may pass",
+	}
 )
 
-// missingClaim returns the refusal for a claim that signed lacks and its issuer requires, or nil.
-func (signed *signedToken) missingClaim() error {
+const adviceOfListStart = "the token counts as older than the revocation list; only at a first deployment, set " +
+	"store.empty-until (RESCIND_STORE_EMPTY_UNTIL) to a time after the rollout"
+
+// These errors mark a token that has needs. refuseNeedy replaces them by a refusal that names those needs.
+var (
+	errNoClaim    = refuse(ErrNotReady, "claims", "the token lacks a claim that a logout needs")
+	errNoAudience = refuse(ErrNotReady, needAudience.check, needAudience.reason)
+)
+
+// missingClaims returns a need for each claim that signed lacks and its issuer requires.
+func (signed *signedToken) missingClaims() (needs []*need) {
 	isAccess, isRefresh := signed.isAccessToken(), signed.Type == TypeRefresh
 	requires := func(claim string) bool { return slices.Contains(signed.issuer.RefuseMissing, claim) }
 
-	switch {
-	case (isAccess || isRefresh) && signed.Token.Subject == "" && requires("sub") && !signed.IsOfMachine():
-		return errNoUser
-	case isAccess && !signed.hasIat && requires("iat"):
-		return errNoIat
-	case isRefresh && signed.Token.Session == "" && requires("sid"):
-		return errNoSession
+	if (isAccess || isRefresh) && signed.Token.Subject == "" && requires("sub") && !signed.IsOfMachine() {
+		needs = append(needs, needUser)
 	}
-	return nil
+	if isAccess && !signed.hasIat && requires("iat") {
+		needs = append(needs, needIat)
+	}
+	if isRefresh && !signed.hasIat && requires(rules.RefreshIat) {
+		needs = append(needs, needRefreshIat)
+	}
+	if isRefresh && signed.Token.Session == "" && requires("sid") {
+		needs = append(needs, needSession)
+	}
+	return needs
 }
 
 // IsOfMachine reports whether v is an access token that names a client, and neither a session nor a user. Many issuers
@@ -51,29 +95,98 @@ func (v *Verified) IsOfMachine() bool {
 	return strings.TrimSuffix(t.Subject, "@clients") == t.ClientID
 }
 
-// refuseUnfit returns the refusal of a token that has signedToken.unfit. listed is the list's refusal, or nil. That
-// refusal prevails if the token has certainly ended, because no setting would then help the client.
+// refuseUnfit returns the refusal of a token that has signedToken.unfit. listed is the list's refusal, or nil.
 func (v *Verifier) refuseUnfit(a *signedToken, listed error) error {
-	isDateGuessed := !a.hasIat && errors.Is(a.unfit, ErrNotReady)
-	if listed == nil || isDateGuessed && v.restsOnDate(a, listed) {
-		return a.unfit
+	switch {
+	case a.unfit == errNoClaim:
+		return v.refuseNeedy(a, a.missingClaims(), listed)
+	case listed != nil:
+		return listed
 	}
-	return listed
+	return a.unfit
 }
 
-// refuseWithoutAudience returns errNoAudience and logs it once, unless the token has ended.
+// refuseWithoutAudience returns the refusal of a token for which validateClaims has returned errNoAudience.
 func (v *Verifier) refuseWithoutAudience(a *signedToken, r verifyOptions, now rescind.Millis) error {
-	if listed := v.checkRevocationAndStatus(a, r, now); listed != nil && !isUndecided(listed) {
+	listed := v.checkRevocationAndStatus(a, r, now)
+	switch {
+	case r.asOther && (listed == nil || isUndecided(listed)):
+		return errNoAudience
+	case r.asOther:
+		return listed
+	}
+	return v.refuseNeedy(a, append(a.missingClaims(), needAudience), listed)
+}
+
+// refuseNeedy returns and logs the refusal of a token that has these needs. Its status is 503, because the client must
+// keep a token that a setting would cure. listed is the list's refusal, or nil. That refusal prevails if the token has
+// certainly ended, because the client must then log in again.
+func (v *Verifier) refuseNeedy(a *signedToken, needs []*need, listed error) error {
+	isInDoubt := listed == nil || isUndecided(listed) || !a.hasIat && v.restsOnDate(a, listed)
+	if !isInDoubt && !errors.Is(listed, ErrPredated) {
 		return listed
 	}
 
-	if v.config.Review != nil {
-		v.reviewRefusal(errNoAudience, r)
-	} else if seen := &a.issuer.seen.lacksAudience; !seen.Load() && !seen.Swap(true) {
-		v.config.Logger.Warn("refused a token with 503, because it has aud and its issuer has no audience here; set "+
-			"audience, or allow-any-audience (in Go, TrustedIssuer.Audience or AllowAnyAudience)", "iss", a.Token.Issuer)
+	reason, advice := v.describeNeeds(needs)
+	refusal := &Error{Check: needs[0].check, Claim: needs[0].claim, Reason: reason, Advice: advice, Err: ErrNotReady}
+	if predated, isRefusal := errors.AsType[*Error](listed); isRefusal && !isInDoubt {
+		refusal = new(*predated)
+		refusal.Advice = adviceOfListStart + problem.Also + reason + "; " + advice
+	} else if v.isBeforeListStart(a) {
+		refusal.Advice += problem.Also + adviceOfListStart
 	}
-	return errNoAudience
+
+	if v.config.Review != nil {
+		v.config.Review.Refusal(refusal)
+	} else if seen := &a.issuer.seen.lacksAudience; !seen.Load() && !seen.Swap(true) {
+		v.config.Logger.Warn("refused a well-signed token: "+refusal.Reason+"; "+refusal.Advice, "iss", a.Token.Issuer)
+	}
+	return refusal
+}
+
+// withNeeds returns err, the refusal of a token's lifetime, with advice on all else that the token needs.
+func (v *Verifier) withNeeds(err error, a *signedToken, lacksAudience bool) error {
+	needs := a.missingClaims()
+	if lacksAudience {
+		needs = append(needs, needAudience)
+	}
+
+	var more string
+	if len(needs) > 0 {
+		reason, advice := v.describeNeeds(needs)
+		more += problem.Also + reason + "; " + advice
+	}
+	if v.isBeforeListStart(a) {
+		more += problem.Also + adviceOfListStart
+	}
+
+	refusal, isRefusal := err.(*Error)
+	if !isRefusal || more == "" {
+		return err
+	}
+	refusal = new(*refusal)
+	refusal.Advice += more
+	return refusal
+}
+
+// describeNeeds joins the reasons and the cures of needs.
+func (v *Verifier) describeNeeds(needs []*need) (reason, advice string) {
+	isGuard := v.config.Review != nil
+	var reasons, cures []string
+	for _, n := range needs {
+		reasons = append(reasons, n.reason)
+		if isGuard {
+			cures = append(cures, n.guardCure)
+		} else {
+			cures = append(cures, n.cure)
+		}
+	}
+	return strings.Join(reasons, "; "), strings.Join(cures, problem.Also)
+}
+
+func (v *Verifier) isBeforeListStart(a *signedToken) bool {
+	checker := v.config.Checker
+	return checker != nil && checker.Check(rescind.Token{IssuedAt: a.listedAt()}) == rescind.Predated
 }
 
 // restsOnDate reports whether the list refuses a only because of its time of issue.

@@ -15,7 +15,7 @@ func TestAMissingAudienceIsLoggedOnce(t *testing.T) {
 		_, err := v.Verify(signHS(hsHeader, payload("")))
 		wantError(t, err, ErrNotReady)
 	}
-	if strings.Count(log.String(), "allow-any-audience") != 1 {
+	if strings.Count(log.String(), "AllowAnyAudience") != 1 {
 		t.Errorf("want one warning that names the cure:\n%s", &log)
 	}
 }

@@ -23,6 +23,12 @@ func (t *trusted) canonicalize(c *claims, typ string, payload jsontext.Value) er
 // admitForms refuses claims in non-standard forms that the settings of t do not allow. t is nil if no trusted issuer
 // matches the token.
 func (t *trusted) admitForms(c *claims) error {
+	for _, f := range c.flawed {
+		if isAdmitted := t != nil && (t.tolerates(f.flaw) || t.ignores(f.name, c)); !isAdmitted {
+			return f.refusal()
+		}
+	}
+
 	switch {
 	case c.nonStandard != nil && (t == nil || !t.LenientClaims):
 		return c.nonStandard
@@ -30,6 +36,38 @@ func (t *trusted) admitForms(c *claims) error {
 		return c.compositeSub
 	}
 	return nil
+}
+
+// ignorableClaims are the claims for which trusted.ignores may hold. The readers of cnf and status refuse no value.
+var ignorableClaims = []string{"auth_time", "aud", "iss", "azp"}
+
+// ignores reports whether the claim name of c has no say under the settings of t. Its value then refuses no token.
+func (t *trusted) ignores(name string, c *claims) bool {
+	switch name {
+	case "auth_time":
+		return t.IgnoreAuthTime
+	case "aud":
+		return t.AllowAnyAudience
+	case "iss":
+		return t.AllowAnyIss
+	case "azp":
+		return c.clientID != ""
+	}
+	return false
+}
+
+// addUnreadName also looks v up by its content if c has an ignored claim that is unreadable. Vouch reads no claim of
+// such a token in release 0.14, so records under that name exist.
+func (v *Verified) addUnreadName(parts compact, c *claims) {
+	if !slices.ContainsFunc(c.flawed, func(f flawedClaim) bool { return !f.flaw.Tolerable }) {
+		return
+	}
+
+	if v.names == nil {
+		v.names = &nameSet{issuers: v.issuer.issuerNames, ids: []name{{Token: v.Token}}}
+	}
+	lookup := rescind.Token{ID: parts.derivedID(), IssuedAt: v.Token.IssuedAt}
+	v.names.ids = append(v.names.ids, name{Token: lookup, label: "jti", derived: true})
 }
 
 // identifierAt returns the identifier in the claim that a setting names, or "" if the setting is empty or the claim

@@ -44,12 +44,12 @@ func RequireRefreshToken() Option {
 	return func(m *middleware) { m.options = refreshOptions }
 }
 
-// refreshWindow returns how long after its exp the application still refreshes a.
-func (a *signedToken) refreshWindow() time.Duration {
-	if a.issuer.RefreshWindow == 0 || a.Type != TypeRefresh && !a.isAccessToken() {
+// refreshWindow returns how long after its exp the application still refreshes v.
+func (v *Verified) refreshWindow() time.Duration {
+	if v.issuer.RefreshWindow == 0 || v.Type != TypeRefresh && !slices.Contains(v.issuer.types, v.Type) {
 		return 0
 	}
-	return a.issuer.RefreshWindow
+	return v.issuer.RefreshWindow
 }
 
 // The code below connects tokens with package internal/tokens/rotation, which has the rules of a rotation.

@@ -2,6 +2,7 @@ package token
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -67,15 +68,15 @@ func TestRevokingARefreshTokenEndsItsSession(t *testing.T) {
 func TestAccessLifetimeDatesNoRefreshToken(t *testing.T) {
 	a := newApp(t, everySetting)
 	verified := must(a.ForRefresh().Verify(mint(`"sub":"a","type":"refresh","exp":T+86400`)))
-	if status, _ := a.Report().Issuer(testIssuer); verified.Token.IssuedAt != 0 || !status.Undated {
-		t.Errorf("issued at %v; %+v", verified.Token.IssuedAt, status)
+	if verified.Token.IssuedAt != 0 {
+		t.Errorf("issued at %v", verified.Token.IssuedAt)
 	}
 }
 
 func TestRefreshWindow(t *testing.T) {
 	const window = 14 * 24 * time.Hour
 	raw := mint(`"iss":"ISS","sub":"a","jti":"j","iat":T-60,"exp":T+60`)
-	end := epoch.Add(time.Minute + window)
+	end, kept := epoch.Add(time.Minute+window), epoch.Add(DefaultMaxLifetime-time.Minute)
 	for _, at := range []time.Time{epoch, epoch.Add(time.Hour), end.Add(-time.Second)} {
 		for _, everywhere := range []bool{false, true} {
 			a := newApp(t, func(i *TrustedIssuer) { i.RefreshWindow = window })
@@ -84,8 +85,8 @@ func TestRefreshWindow(t *testing.T) {
 				t.Errorf("at %v as an access token: %v", at, err)
 			}
 			byRoute, byLogout := must(a.ForRefresh().Verify(raw)).This(), must(a.VerifyToEndSession(raw)).Session()
-			if !byRoute.ExpiresAt.Equal(end) || !byLogout.ExpiresAt.Equal(end) {
-				t.Errorf("at %v: revoked until %v and %v; want %v", at, byRoute.ExpiresAt, byLogout.ExpiresAt, end)
+			if !byRoute.ExpiresAt.Equal(kept) || !byLogout.ExpiresAt.Equal(kept) {
+				t.Errorf("at %v: revoked until %v and %v; want %v", at, byRoute.ExpiresAt, byLogout.ExpiresAt, kept)
 			}
 			if everywhere {
 				byLogout = must(a.VerifyToEndSubject(raw)).Subject()
@@ -97,6 +98,47 @@ func TestRefreshWindow(t *testing.T) {
 			a.now = end.Add(time.Minute)
 			_, err = a.ForRefresh().Verify(raw)
 			wantError(t, err, ErrExpired)
+		}
+	}
+}
+
+func TestRaisingTheRefreshWindowRevivesNothing(t *testing.T) {
+	const short, long = time.Hour, DefaultMaxLifetime - time.Hour
+	withWindow := func(window time.Duration) func(*TrustedIssuer) {
+		return func(i *TrustedIssuer) { i.RefreshWindow = window }
+	}
+	logOut := func(a *app, raw string) { a.revoke(t, must(a.VerifyToEndSession(raw)).Session()) }
+	for name, end := range map[string]func(a *app, raw string){
+		"a logout": logOut,
+		"a logout after the window": func(a *app, raw string) {
+			a.now = epoch.Add(2 * short)
+			logOut(a, raw)
+		},
+		"a use": func(a *app, raw string) {
+			must(a.Consume(t.Context(), expiryConsumer{a.node}, raw, rescind.Available))
+		},
+		"an import": func(a *app, _ string) {
+			key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: testIssuer, ID: "j"}
+			a.revoke(t, a.Planner().Resolve(rescind.Revocation{Key: key, ExpiresAt: epoch.Add(time.Minute)}))
+		},
+	} {
+		for _, iat := range []string{`"iat":T-60,`, `"iat":T-60,"auth_time":T-864000,`, ``} {
+			a := newApp(t, withWindow(short))
+			rest := iat + `"iss":"ISS","sub":"a","exp":T+60`
+			ended, other := mint(`"jti":"j",`+rest), mint(`"jti":"k",`+rest)
+			end(a, ended)
+
+			if err := a.SetIssuers([]TrustedIssuer{appIssuer(withWindow(long))}); err != nil {
+				t.Fatal(err)
+			}
+			a.now = epoch.Add(long)
+			a.node.Lapse()
+			if _, err := a.ForRefresh().Verify(ended); !errors.Is(err, ErrRevoked) {
+				t.Errorf("after %s, the token with %s gets %v", name, rest, err)
+			}
+			if _, err := a.ForRefresh().Verify(other); err != nil {
+				t.Errorf("after %s, another token with %s gets %v", name, rest, err)
+			}
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (v *Verifier) reviewUnread(raw string, err error, r verifyOptions) {
 		return
 	}
 	trust := v.trust.Load()
-	if cl, unreadable := parseClaims(c.payload, v.config.MaxDepth); unreadable == nil && trust.names.find(cl.iss) == nil {
+	if cl, unreadable := readClaims(c.payload, v.config.MaxDepth); unreadable == nil && trust.names.find(cl.iss) == nil {
 		_, err = trust.issuerOf(&claims{iss: cl.iss}) // The right issuer's settings may allow the claims as they are.
 	}
 	name := strict.ClaimText(strict.FindClaim(c.header, "alg"))

@@ -57,7 +57,8 @@ func TestFilesAndTokensAsPeopleSaveThem(t *testing.T) {
 	defer serve("existing data directory")()
 
 	raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
-		"iss": "https://id.test", "jti": "a", "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix(),
+		"iss": "https://id.test", "sub": "ada", "jti": "a",
+		"iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix(),
 	}).SignedString([]byte(secret))
 	if err != nil {
 		t.Fatal(err)

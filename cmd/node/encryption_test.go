@@ -108,7 +108,8 @@ func unsignedJWE(t *testing.T, file, key string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return encrypter.Encrypt(fmt.Sprintf(`{"sub":"ada","exp":%d}`, time.Now().Add(time.Hour).Unix()))
+	now := time.Now().Unix()
+	return encrypter.Encrypt(fmt.Sprintf(`{"sub":"ada","iat":%d,"exp":%d}`, now, now+3600))
 }
 
 // serveUnsignedJWE starts a node for the tokens of unsignedJWE, which are older than its list.

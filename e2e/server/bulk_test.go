@@ -84,7 +84,7 @@ func TestImportEndsTheTokensItCounts(t *testing.T) {
 		want        string
 	}{
 		{"--dry-run", "jti\nkept\n" + live["whole"], 0, `line 3: {"token":"(hidden)"}`},
-		{"--iss old", fmt.Sprintf("id;jti;exp\n1;row;\n2;old-row;%d\n3;gone;%d\n", ago(time.Hour), ago(3*time.Hour)),
+		{"--iss old", fmt.Sprintf("id;jti;exp\n1;row;\n2;old-row;%d\n3;gone;%d\n", ago(time.Hour), ago(900*time.Hour)),
 			0, "3 lines, 2 revoked, 0 failed, 1 skipped"},
 		{"", "Bearer " + live["whole"] + "\n" + refreshable["whole"] + "\n" + s.token("gone", "a", 9000*time.Hour),
 			0, "3 lines, 2 revoked, 0 failed, 1 skipped"},
@@ -123,7 +123,7 @@ func TestImportOfWholeTokensSparesTheirSessions(t *testing.T) {
 	for _, sid := range []string{"a", "b", "c", "d"} {
 		current[sid] = refresh(sid, sid+"-current", 0)
 	}
-	expired := refresh("d", "d1", 4*time.Hour)
+	expired := refresh("d", "d1", 900*time.Hour)
 	tokens := append(slices.Collect(maps.Values(replaced)), expired)
 	s.expectChecks(200, asRefresh, replaced)
 	for _, file := range []string{

@@ -41,10 +41,9 @@ func TestThiefAgainstTheDjangoPage(t *testing.T) {
 
 	key := rand.Text() + rand.Text()
 	g, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), guard.Config{
-		Secret:       []byte(key),
-		Lifetime:     24 * time.Hour,
-		Issuer:       token.TrustedIssuer{Preset: "simplejwt"},
-		AllowMissing: []string{"sid"}, // The page is about the server, which needs no sid.
+		Secret:   []byte(key),
+		Lifetime: 24 * time.Hour,
+		Issuer:   token.TrustedIssuer{Preset: "simplejwt"},
 	})
 	check(err)
 	defer g.Close()

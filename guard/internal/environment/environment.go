@@ -47,11 +47,10 @@ func Load(loader config.Loader, app opening.Application) (*config.Config, error)
 // Options returns what the application decides about its member, besides the settings.
 func Options(settings *config.Config, app opening.Application) config.MemberOptions {
 	return config.MemberOptions{
-		Capacity:         config.Capacity{Records: settings.Revocations.Max},
-		Issuer:           app.Issuer,
-		TokenSecrets:     app.Secrets,
-		DB:               app.DB,
-		Logger:           app.Logger,
-		RememberLifetime: !settings.InMemory(), // In memory, only a running peer can hand the list on.
+		Capacity:     config.Capacity{Records: settings.Revocations.Max},
+		Issuer:       app.Issuer,
+		TokenSecrets: app.Secrets,
+		DB:           app.DB,
+		Logger:       app.Logger,
 	}
 }

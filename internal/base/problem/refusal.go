@@ -19,6 +19,9 @@ type Refusal struct {
 	Claim, Advice string
 }
 
+// Also separates the parts of a Refusal's Advice if the token needs several changes.
+const Also = "; also, "
+
 func (e *Refusal) Error() string {
 	text := "token refused: " + e.Check + ": " + e.Reason
 	switch {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"rescind/internal/base/rules"
 	"rescind/token"
 )
 
@@ -44,10 +45,14 @@ type claims struct {
 	StatusLists    []string `json:"status_lists,omitempty"`
 	PublishedLists []string `json:"published_lists,omitempty"`
 
-	// Only a guard sets NeedsClaims. The text lists what that guard allows and not what it refuses, because a script that
-	// omits a setting leaves the recorded value in place.
-	NeedsClaims  bool     `json:"needs_claims,omitempty"`
-	AllowMissing []string `json:"allow_missing,omitempty"`
+	// NeedsClaims says that the node refuses tokens without sub, iat or sid, and NeedsRefreshIat says the same of
+	// rules.RefreshIat. AllowMissing lists the exceptions. The text lists what the node allows and not what it refuses,
+	// because a script that omits a setting leaves the recorded value in place.
+	//
+	// Give a further claim a member of its own too. Otherwise the texts of earlier releases would all require it.
+	NeedsClaims     bool     `json:"needs_claims,omitempty"`
+	NeedsRefreshIat bool     `json:"needs_refresh_iat,omitempty"`
+	AllowMissing    []string `json:"allow_missing,omitempty"`
 
 	HasSecret bool `json:"has_secret,omitempty"` // The issuer's tokens have an HMAC.
 }
@@ -86,8 +91,9 @@ func Texts(issuers ...token.TrustedIssuer) map[string]string {
 			StatusLists:    i.StatusLists,
 			PublishedLists: i.PublishedLists,
 
-			NeedsClaims:  i.RefuseMissing != nil,
-			AllowMissing: otherClaims(i.RefuseMissing, i.RefuseMissing != nil),
+			NeedsClaims:     i.RefuseMissing != nil,
+			NeedsRefreshIat: i.RefuseMissing != nil,
+			AllowMissing:    allowedClaims(i),
 
 			HasSecret: len(i.HS256Secret) > 0 || i.HS256SecretFile != "",
 		})
@@ -104,22 +110,29 @@ func statedAuthTime(i token.TrustedIssuer) *bool {
 	return &i.AuthTime
 }
 
-// NeededClaims returns the claims that guard.Config.AllowMissing may list, apart from those in except.
-//
-// A stored text lists only the claims that its guard allows, and requires the rest of this list. So adding a claim here
-// changes what old rows mean: they would all require it. Give a new claim its own member in the type claims. Also name
-// it in the comment of guard.Config.AllowMissing, and in the error for an unknown entry there.
-func NeededClaims(except ...string) []string {
-	isExcepted := func(claim string) bool { return slices.Contains(except, claim) }
-	return slices.DeleteFunc([]string{"sub", "iat", "sid"}, isExcepted)
-}
-
-// otherClaims turns the allowed claims of a guard into the refused ones, and back.
-func otherClaims(listed []string, isGuard bool) []string {
-	if !isGuard {
+// allowedClaims returns the claims that i's node does not require. It returns nil if that node judges no claims.
+func allowedClaims(i token.TrustedIssuer) []string {
+	if i.RefuseMissing == nil {
 		return nil
 	}
-	return NeededClaims(listed...)
+	return without(rules.Allowance{}.Needed(), i.RefuseMissing)
+}
+
+// neededClaims undoes allowedClaims.
+func (c claims) neededClaims() []string {
+	if !c.NeedsClaims {
+		return nil
+	}
+	needed := []string{"sub", "iat", "sid"}
+	if c.NeedsRefreshIat {
+		needed = append(needed, rules.RefreshIat)
+	}
+	return without(needed, c.AllowMissing)
+}
+
+// without removes the entries of others from list.
+func without(list, others []string) []string {
+	return slices.DeleteFunc(list, func(entry string) bool { return slices.Contains(others, entry) })
 }
 
 // Issuer returns the issuer that a text describes. The result has no key.
@@ -163,7 +176,7 @@ func (c claims) issuer(name string) token.TrustedIssuer {
 		LenientClaims: c.LenientClaims,
 		RequireClaims: c.RequireClaims,
 		RefuseClaims:  c.RefuseClaims,
-		RefuseMissing: otherClaims(c.AllowMissing, c.NeedsClaims),
+		RefuseMissing: c.neededClaims(),
 
 		StatusLists:    c.StatusLists,
 		PublishedLists: c.PublishedLists,

@@ -143,14 +143,6 @@ var findings = map[string]advice{
 		meaning:  "Such a token is rejected at first. Later it looks new, so an earlier logout of its user misses it.",
 		do:       "Run rescind check --explain on a new token, and correct that setting in tokens.issuers.",
 	},
-	"issuer-tokens-undated": {
-		severity: Notice,
-		when: "An issuer's tokens have no iat. If the list has a start time, this is a warning, and such tokens " +
-			"get 401 until the list is older than the maximum token lifetime.",
-		meaning: "Logging a user out everywhere also rejects the user's later logins, until the revocation expires.",
-		do: "Have the issuer add iat, or set issued-at-claim in its entry in tokens.issuers. For access tokens, " +
-			"access-lifetime works too.",
-	},
 	"malformed": {
 		severity: Warning,
 		when:     "Messages were encrypted with the right key but could not be parsed.",

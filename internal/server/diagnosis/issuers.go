@@ -13,7 +13,6 @@ import (
 type Issuer struct {
 	Name string
 
-	Undated  bool   // see token.IssuerStatus
 	Misdated string // see token.IssuerStatus
 
 	Fetched       bool // the issuer's keys are fetched from a URL
@@ -47,7 +46,7 @@ const (
 func issuers(v View) (found []Problem) {
 	for _, i := range v.Issuers {
 		found = append(found, i.keys(v.Uptime)...)
-		found = append(found, i.dates(!v.ListStart.IsZero())...)
+		found = append(found, i.dates()...)
 		found = append(found, i.messages("logouts", i.Logouts)...)
 		found = append(found, i.messages("security events", i.Events)...)
 	}
@@ -59,17 +58,8 @@ func issuers(v View) (found []Problem) {
 	return found
 }
 
-// dates reports tokens whose time of issue is unknown or wrong, which "log out everywhere" and a list's start time
-// depend on.
-func (i Issuer) dates(listHasStart bool) (found []Problem) {
-	if i.Undated {
-		p := finding("issuer-tokens-undated").describe("Tokens from %s have no iat.", i.Name)
-		if listHasStart {
-			p.Severity = Warning
-			p.Meaning = "Such tokens get 401 until the list is older than the maximum token lifetime. " + p.Meaning
-		}
-		found = append(found, p)
-	}
+// dates reports tokens whose time of issue is wrong, which "log out everywhere" depends on.
+func (i Issuer) dates() (found []Problem) {
 	if i.Misdated != "" {
 		found = append(found, finding("issuer-tokens-misdated").describe(
 			"By the setting %s, a token from %s was issued in the future.", i.Misdated, i.Name))

@@ -111,15 +111,12 @@ func TestAUseCoversTheRefreshWindow(t *testing.T) {
 	}
 }
 
-func TestTokensWithoutATimeOfIssueAreAFinding(t *testing.T) {
-	for finding, lifetime := range map[string]time.Duration{
-		"issuer-tokens-undated": 0, "issuer-tokens-misdated": time.Minute,
-	} {
-		r := apitest.NewFrameworkRig(t, func(i *token.TrustedIssuer) { i.AccessLifetime = lifetime })
-		r.Do("GET", "/v1/check", apitest.AccessToken(t, "iat", nil), "", "")
-		if body := r.Do("GET", "/v1/cluster", apitest.AdminToken, "", "").Body.String(); !strings.Contains(body, finding) {
-			t.Errorf("no finding %s in %s", finding, body)
-		}
+func TestMisdatedTokensAreAFinding(t *testing.T) {
+	r := apitest.NewFrameworkRig(t, func(i *token.TrustedIssuer) { i.AccessLifetime = time.Minute })
+	r.Do("GET", "/v1/check", apitest.AccessToken(t, "iat", nil), "", "")
+	body := r.Do("GET", "/v1/cluster", apitest.AdminToken, "", "").Body.String()
+	if !strings.Contains(body, "issuer-tokens-misdated") {
+		t.Errorf("no finding in %s", body)
 	}
 }
 

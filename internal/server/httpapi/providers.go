@@ -17,7 +17,7 @@ func (a *API) issuers() (all []diagnosis.Issuer) {
 	entries := a.ledger.Entries()
 	for _, s := range a.cfg.Verifier.Report().Issuers() {
 		i := diagnosis.Issuer{
-			Name: promtable.Label(s.Issuer), Undated: s.Undated, Misdated: s.Misdated,
+			Name: promtable.Label(s.Issuer), Misdated: s.Misdated,
 			Fetched: s.Keys.URL != "", Keys: s.Keys.Keys, KeysAge: s.Keys.Age,
 			KeysSkipped: s.Keys.Skipped, SkippedReason: s.Keys.Reason,
 		}

@@ -28,6 +28,9 @@ tokens:
 [fields](configuration.md#entries-of-tokensissuers) below. A field that you write out wins, even ~false~.
 Only one entry may have ~allow-no-iss~. In Go, set ~TrustedIssuer.Preset~.
 
+A preset whose tokens have no session also sets ~allow-missing: [sid]~. Tokens without a user get 503 until you add
+~sub~ or set ~subject-claim~.
+
 A preset whose tokens have ~aud~ does not start without ~audience~ or ~allow-any-audience~, except in a guard with a
 secret. The presets ~keycloak~, ~okta~ and ~cognito~ also need [~auth-time~](../server/issuers.md).
 

@@ -123,6 +123,16 @@ func Find(name string) (Preset, error) {
 	return Preset{}, fmt.Errorf("there is no such preset; use one of %s", strings.Join(names, ", "))
 }
 
+// AllowMissing returns the claims that the tokens of the named preset may lack. It returns nil if there is no such
+// preset. A library without sessions cannot write sid, and its clients send the refresh token to log out. No preset
+// allows a token without a user, because every ban would miss it.
+func AllowMissing(name string) []string {
+	if p, err := Find(name); err != nil || p.NamesSession {
+		return nil
+	}
+	return []string{"sid"}
+}
+
 // Algorithms returns the algorithms of an entry with a secret, or of one with public keys.
 func (f Fields) Algorithms(secret bool) []string {
 	switch {

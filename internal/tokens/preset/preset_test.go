@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/rules"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/tokens/preset"
 	"rescind/rescindtest"
@@ -136,6 +137,19 @@ func TestOnlyAccessTokensAreAccepted(t *testing.T) {
 		if s.row.Refresh == preset.RefreshJWT {
 			s.want(token.ErrType, "swapped tokens", device{access: d.refresh, refresh: d.access})
 		}
+	})
+}
+
+// Guards and the server refuse a token that a logout could miss. Only a token without a user needs a change for that.
+func TestDefaultTokensLackNoNeededClaim(t *testing.T) {
+	forEachPreset(t, func(s *site) {
+		allowance := rules.Allowance{Claims: preset.AllowMissing(s.row.Name), AccessLifetime: s.row.Fields.AccessLifetime}
+		s.trust(func(entry *token.TrustedIssuer) { entry.RefuseMissing = allowance.Needed() })
+		var want error
+		if !s.row.NamesUser {
+			want = token.ErrNotReady
+		}
+		s.want(want, "a login", s.login("7", "phone"))
 	})
 }
 

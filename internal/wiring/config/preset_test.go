@@ -34,6 +34,7 @@ tokens:
 		if len(got.RequireClaims) == 0 {
 			got.RequireClaims = nil
 		}
+		want[k].RefuseMissing = []string{"sub", "iat", "refresh iat"}
 		if !reflect.DeepEqual(got.TrustedIssuer, want[k]) {
 			t.Errorf("entry %d is\n%+v; want\n%+v", k, got.TrustedIssuer, want[k])
 		}
@@ -69,6 +70,33 @@ func TestFieldsThatChooseWhichTokensCount(t *testing.T) {
 		got := c.Tokens.Issuers[0]
 		if !got.AllowIDTokens || !reflect.DeepEqual(got.RefuseClaims, []string{"tt:1", "reset_for"}) {
 			t.Errorf("%s: %+v", name, got.TrustedIssuer)
+		}
+	}
+}
+
+func TestAllowMissingTakesOnlyStandardNames(t *testing.T) {
+	path := write(t, "issuers.yaml", "- {issuer: a, hs256-secret-file: s, allow-missing: [user_id]}\n")
+	_, err := Loader{Args: []string{"--tokens.issuers", path}}.Load()
+	if err == nil || !strings.Contains(err.Error(), "use only sub, iat and sid") {
+		t.Errorf("got %v, want an error that lists the claims", err)
+	}
+}
+
+func TestTheClaimsThatAnEntryNeeds(t *testing.T) {
+	for fields, want := range map[string]string{
+		"allow-missing: [iat]":                      "sub, sid",
+		"allow-missing: [sub, iat, sid]":            "",
+		"access-lifetime: 1h":                       "sub, sid, refresh iat",
+		"preset: fastapi":                           "sub, refresh iat",
+		"preset: simplejwt, allow-missing: []":      "sub, iat, sid, refresh iat",
+		"preset: supabase, audience: authenticated": "sub, iat, sid, refresh iat",
+	} {
+		c := mustLoad(t, nil, nil, "tokens: {issuers: [{issuer: a, hs256-secret-file: s, "+fields+"}]}")
+		printed := mustLoad(t, nil, nil, print(t, c))
+		for _, entry := range []Issuer{c.Tokens.Issuers[0], printed.Tokens.Issuers[0]} {
+			if got := strings.Join(entry.RefuseMissing, ", "); got != want || entry.RefuseMissing == nil {
+				t.Errorf("%s needs %q, want %q", fields, got, want)
+			}
 		}
 	}
 }

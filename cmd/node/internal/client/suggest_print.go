@@ -31,6 +31,7 @@ func (s *suggestion) print(verified *token.Verified) string {
 	s.printIssuer(&out)
 	s.printKey(&out)
 	s.printClaims(&out)
+	s.printMissing(&out, verified)
 	for _, limit := range s.limits(verified) {
 		out.WriteString("#\n")
 		out.comment("", limit)
@@ -105,6 +106,19 @@ func (s *suggestion) printClaims(out *entryPrinter) {
 		"delays the next login after it.")
 	out.field("allow-no-exp", e.AllowNoExp, "The token has no exp. It expires tokens.max-lifetime after it was issued.")
 	out.field("refresh-window", e.RefreshWindow, "How long the application refreshes an expired token.")
+}
+
+// printMissing allows what the library's preset allows, and offers the rest as a comment.
+func (s *suggestion) printMissing(out *entryPrinter, verified *token.Verified) {
+	switch {
+	case verified.Token.Subject == "" && !verified.IsOfMachine():
+		out.option("allow-missing: [sub]", "The token names no user, so it gets 503. If bans may miss it, add:")
+	case verified.Token.Session != "":
+	case s.library.Name != "":
+		out.field("allow-missing", preset.AllowMissing(s.library.Name), "The library gives refresh tokens no sid.")
+	default:
+		out.option("allow-missing: [sid]", "Refresh tokens without sid get 503. If clients send them to log out, add:")
+	}
 }
 
 // limits returns a paragraph for each thing that a logout cannot do, with the claim that would fix it.

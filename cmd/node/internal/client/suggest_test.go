@@ -46,6 +46,7 @@ func follow(t *testing.T, entry string, s fixtures.PresetSample, raw string) *to
 	case s.SecretBytes == 0:
 		entry = strings.Replace(entry, "# jwks-file:", "jwks-file:", 1)
 	}
+	entry = strings.Replace(entry, "# allow-missing: [sub]", "allow-missing: [sub]", 1)
 	entry = regexp.MustCompile(`/etc/rescind/\S+`).ReplaceAllLiteralString(entry, s.KeyFile(t))
 	path := filepath.Join(t.TempDir(), "issuers.yaml")
 	if err := os.WriteFile(path, []byte(entry), 0o600); err != nil {
@@ -97,6 +98,7 @@ func TestEntryAcceptsEveryPresetsSample(t *testing.T) {
 				"(preset: ":                  len(row.Marks) > 0,
 				"Add sub":                    !row.NamesUser,
 				"Add sid":                    !row.NamesSession,
+				"\n  allow-missing: [sid]":   !row.NamesSession && len(row.Marks) > 0,
 				"Add iat":                    row.Fields.AccessLifetime != 0,
 			} {
 				if strings.Contains(strings.ReplaceAll(entry, "\n# ", " "), text) != want {
