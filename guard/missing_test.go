@@ -39,7 +39,9 @@ var incomplete = map[string]struct {
 	"a refresh without a user": {claims: claims{"sid": "phone", "type": "refresh"}, missing: "sub"},
 	"no time of issue":         {claims: claims{"sub": "ada", "iat": nil}, missing: "iat"},
 	"a refresh without sid":    {claims: claims{"sub": "ada", "jti": "r1", "type": "refresh"}, missing: "sid"},
-	"an undated refresh":       {claims: claims{"sub": "ada", "sid": "phone", "type": "refresh", "iat": nil}, missing: "iat"},
+	"an undated refresh": {
+		claims: claims{"sub": "ada", "sid": "phone", "type": "refresh", "iat": nil}, missing: "iat",
+	},
 }
 
 // checks returns the error of every method that accepts a token of this kind.

@@ -138,7 +138,8 @@ func TestTheServerNamesEveryMissingSettingAtOnce(t *testing.T) {
 
 	_, line, _ := strings.Cut(s.log.String(), "refused a well-signed token")
 	line, _, _ = strings.Cut(line, "\n")
-	for _, setting := range []string{"subject-claim", "iat to allow-missing", "session-claim", "audience", "empty-until"} {
+	settings := []string{"subject-claim", "iat to allow-missing", "session-claim", "audience", "empty-until"}
+	for _, setting := range settings {
 		if !strings.Contains(line, setting) {
 			t.Errorf("the log's line lacks %s: %s", setting, line)
 		}

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// RefreshIat stands for the iat of a refresh token in token.TrustedIssuer.RefuseMissing, where "iat" is that of an access
-// token. The two differ because each kind of token has its own setting that can date it.
+// RefreshIat stands for the iat of a refresh token in token.TrustedIssuer.RefuseMissing, where "iat" is that of an
+// access token. The two differ because each kind of token has its own setting that can date it.
 const RefreshIat = "refresh iat"
 
 // AllowableClaims returns the claims that allow-missing and guard.Config.AllowMissing may list.
