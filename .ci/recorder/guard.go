@@ -59,7 +59,7 @@ func useGuard(node *cluster.Node, store string) {
 	guardMu.Lock()
 	defer guardMu.Unlock()
 	g := must(guard.New(ctx, node, guard.Config{
-		Secret: guardSecret, Lifetime: lifetime, AllowMissing: []string{"sid"}, Logger: quiet,
+		Secret: guardSecret, Lifetime: lifetime, AllowMissing: []string{"iat", "sid"}, Logger: quiet,
 	}))
 	defer g.Close()
 	issuedAt = time.Now().Truncate(time.Second)

@@ -48,7 +48,9 @@ func (r *Recording) Verifier(t testing.TB, node token.Checker) *token.Verifier {
 func newGuard(t testing.TB, node guard.Node, retryUntilUsed bool) *guard.Guard {
 	g, err := guard.New(t.Context(), node, guard.Config{
 		Secret: Secret, Lifetime: Lifetime, RetryUntilUsed: retryUntilUsed, Logger: quiet,
-		AllowMissing: []string{"sub", "sid"}, // This is the upgrade step for the recorded tokens.
+		// These are the upgrade steps for the recorded tokens.
+		AllowMissing: []string{"sub", "sid"},
+		Issuer:       token.TrustedIssuer{RefreshLifetime: Lifetime},
 	})
 	check(t, err)
 	t.Cleanup(func() { _ = g.Close() })
