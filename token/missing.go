@@ -138,8 +138,12 @@ func (v *Verifier) refuseNeedy(a *signedToken, needs []*need, listed error) erro
 
 	if v.config.Review != nil {
 		v.config.Review.Refusal(refusal)
-	} else if seen := &a.issuer.seen.lacksAudience; !seen.Load() && !seen.Swap(true) {
-		v.config.Logger.Warn("refused a well-signed token: "+refusal.Reason+"; "+refusal.Advice, "iss", a.Token.Issuer)
+		return refusal
+	}
+
+	message := "refused a well-signed token: " + refusal.Reason + "; " + refusal.Advice
+	if _, isLogged := a.issuer.seen.loggedNeeds.LoadOrStore(message, nil); !isLogged {
+		v.config.Logger.Warn(message, "iss", a.Token.Issuer)
 	}
 	return refusal
 }

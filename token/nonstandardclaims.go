@@ -57,10 +57,10 @@ func (t *trusted) ignores(name string, c *claims) bool {
 }
 
 // addUnreadName also looks v up by its content if c has an ignored claim that is unreadable. Vouch reads no claim of
-// such a token in release 0.14, so records under that name exist.
-func (v *Verified) addUnreadName(parts compact, c *claims) {
+// such a token in release 0.14, so records under that name exist. The result is that name, or "".
+func (v *Verified) addUnreadName(parts compact, c *claims) string {
 	if !slices.ContainsFunc(c.flawed, func(f flawedClaim) bool { return !f.flaw.Tolerable }) {
-		return
+		return ""
 	}
 
 	if v.names == nil {
@@ -68,6 +68,7 @@ func (v *Verified) addUnreadName(parts compact, c *claims) {
 	}
 	lookup := rescind.Token{ID: parts.derivedID(), IssuedAt: v.Token.IssuedAt}
 	v.names.ids = append(v.names.ids, name{Token: lookup, label: "jti", derived: true})
+	return lookup.ID
 }
 
 // identifierAt returns the identifier in the claim that a setting names, or "" if the setting is empty or the claim

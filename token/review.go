@@ -12,8 +12,8 @@ import (
 // concurrent use.
 type Review struct {
 	// Token gets each access or refresh token that is not in the cache, unless the token lacks a required exp. It must
-	// not change the token. hasIat reports whether the token states its time of issue.
-	Token func(t *Inspected, hasIat bool)
+	// not change the token.
+	Token func(t *Inspected)
 
 	// Refusal gets each refusal that is due to a token's header or claims.
 	Refusal func(*Error)
@@ -32,7 +32,7 @@ func (v *Verifier) reviewToken(a *signedToken) {
 		v.names.NoteToken()
 	}
 	if v.config.Review != nil {
-		v.config.Review.Token((*Inspected)(&a.Verified), a.hasIat)
+		v.config.Review.Token((*Inspected)(&a.Verified))
 	}
 }
 

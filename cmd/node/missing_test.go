@@ -144,6 +144,11 @@ func TestTheServerNamesEveryMissingSettingAtOnce(t *testing.T) {
 			t.Errorf("the log's line lacks %s: %s", setting, line)
 		}
 	}
+
+	s.want(503, "an access token", "GET", "/v1/check", s.mint(jwt.MapClaims{"sub": "ada", "iat": nil}), "")
+	if !strings.Contains(s.log.String(), "access-lifetime") {
+		t.Errorf("the log omits the cure for a token with other needs:\n%s", s.log.String())
+	}
 }
 
 // The logout of the long token's user is kept only for the former lifetime.
