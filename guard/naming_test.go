@@ -16,6 +16,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/sqlguard"
 	"rescind/internal/testing/sqlmodel"
+	"rescind/internal/tokens/filing"
 	"rescind/internal/tokens/sessiontoken"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -465,5 +466,77 @@ func TestTheFirstLogoutTakesEffectAtOnceInAnOutage(t *testing.T) {
 		api.client.SetFaults(sqlmodel.Faults{})
 		time.Sleep(time.Minute)
 		l.wantRefusal(namedAs("shop"), "is new")
+	})
+}
+
+func TestAFirstRefreshWindowRevivesNoToken(t *testing.T) {
+	withSharedList(t, func(l sharedList) {
+		sessionless := func(user string) string { return mint(claims{"sub": user, "jti": user}) }
+		api := l.start(guard.Config{})
+		ended := sessionless("ada")
+		wantErr(l.T, api.LogoutToken(l.Context(), ended), nil)
+		api.Close()
+		time.Sleep(2 * time.Hour)
+
+		withWindow := guard.Config{Issuer: token.TrustedIssuer{RefreshWindow: 6 * time.Hour}}
+		api = l.start(withWindow)
+		later := sessionless("bob")
+		wantErr(l.T, errOf(api.CheckRefresh(l.Context(), ended)), token.ErrExpired)
+		api.Close()
+
+		time.Sleep(2 * time.Hour)
+		l.serve(guard.Config{}, "").Close() // A program that omits the window does not remove it.
+		api = l.start(withWindow)
+		wantErr(l.T, errOf(api.CheckRefresh(l.Context(), ended)), token.ErrExpired)
+		wantErr(l.T, errOf(api.CheckRefresh(l.Context(), later)), nil)
+	})
+}
+
+func TestARefreshWindowFromTheFirstStatementAppliesToEveryToken(t *testing.T) {
+	withSharedList(t, func(l sharedList) {
+		withWindow := guard.Config{Issuer: token.TrustedIssuer{RefreshWindow: 6 * time.Hour}}
+		l.start(withWindow).Close()
+		idle := tokenOf("", "ada")
+		time.Sleep(2 * time.Hour)
+		for range 2 {
+			api := l.serve(withWindow, "")
+			wantErr(l.T, errOf(api.CheckRefresh(l.Context(), idle)), nil)
+			api.Close()
+		}
+	})
+}
+
+func TestABackOfficeStatesNoNameWhileItCannotReadTheSettings(t *testing.T) {
+	withSharedList(t, func(l sharedList) {
+		office := l.start(guard.Config{})
+		api := l.start(namedAs("shop"))
+		office.client.SetFaults(sqlmodel.Faults{IsDown: true})
+		office.want("shop", "ada", nil)
+		time.Sleep(5 * time.Second)
+		office.client.SetFaults(sqlmodel.Faults{})
+
+		time.Sleep(time.Minute)
+		office.ban("eve")
+		api.want("shop", "eve", token.ErrSuspended)
+	})
+}
+
+func TestTwoApplicationsThatDeclareDoNotFightOverTheStatement(t *testing.T) {
+	withSharedList(t, func(l sharedList) {
+		shop := l.serve(declared(namedAs("shop")), "shop")
+		l.serve(declared(namedAs("blog")), "blog")
+		time.Sleep(20 * time.Second)
+
+		statement := filing.Read(shop.Node().(filing.Holder))
+		settled := statement.Version()
+		time.Sleep(20 * time.Second)
+		if statement.Version() != settled {
+			l.Error("the statement keeps changing")
+		}
+
+		time.Sleep(5 * time.Minute)
+		if !statement.States("shop") || !statement.States("blog") {
+			l.Error("a running application has lost its name")
+		}
 	})
 }

@@ -33,6 +33,7 @@ func (k *Keeper) PrepareReload(next []filing.Entry) (commit func(), err error) {
 			k.before = before
 		}
 		k.change = max(k.change, reloaded)
+		k.loadedAt.Store(k.now().Unix())
 		k.isJudged = false
 		k.isStated.Store(false)
 		k.signal()

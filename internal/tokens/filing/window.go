@@ -1,0 +1,50 @@
+package filing
+
+// The logout of a token without a refresh window expires with that token. If the issuer gets a window later, that
+// window must not reach back to such tokens. So the statement also says since when an issuer has had one.
+
+import (
+	"time"
+
+	"rescind"
+)
+
+// always is the value of windowSince for an issuer that had its window when its name was first stated.
+const always = 1
+
+// WindowSince returns since when the issuer with this name has had a refresh window. lacksWindow is true if the list
+// knows that issuer only without one.
+func (l List) WindowSince(name string) (since rescind.Millis, lacksWindow bool) {
+	seconds := l.value(l.hash(name), windowSince)
+	return rescind.MillisOf(time.Unix(int64(seconds), 0)), seconds == 0 && l.States(name)
+}
+
+// DueWindows returns the facts that the list lacks about the windows of the entries, which are in effect since began.
+// They must be stored before the result of [Due]. No fact removes a window, because a program may only have omitted it.
+func DueWindows(l List, entries []Entry, began time.Time) (facts []Fact) {
+	for _, e := range entries {
+		if !e.HasWindow {
+			continue
+		}
+
+		var since uint32
+		isKnown := false
+		for _, name := range e.names() {
+			since = max(since, l.value(l.hash(name), windowSince))
+			isKnown = isKnown || l.States(name)
+		}
+		switch {
+		case since == 0 && isKnown:
+			since = uint32(began.Unix())
+		case since == 0:
+			since = always
+		}
+
+		for _, name := range e.names() {
+			if l.value(l.hash(name), windowSince) == 0 {
+				facts = append(facts, Fact{Name: l.hash(name), Field: windowSince, Value: since})
+			}
+		}
+	}
+	return facts
+}
