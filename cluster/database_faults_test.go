@@ -39,6 +39,23 @@ func (w *databaseWorld) wantRefusal(r *worldReplica) {
 	wantRefusing(w.t, r.node, "has not confirmed the outage")
 }
 
+// wantServiceAfterFreeze freezes the replica for longer than the limit. All replicas must serve once it has woken.
+func (w *databaseWorld) wantServiceAfterFreeze(hung *worldReplica) {
+	w.t.Helper()
+	w.freeze(hung)
+	w.pass(13 * time.Second)
+	w.repair(hung)
+	w.pass(repairedWithin)
+	for _, r := range w.running() {
+		wantThroughout(w.t, pastTheLimit, rescind.Valid, r.node)
+	}
+}
+
+// dropRegistration does what the expiry of the replica's registration does.
+func (w *databaseWorld) dropRegistration(r *worldReplica) {
+	w.database.Change(func(tables *sqlmodel.Tables) { delete(tables.Peers, int64(r.node.backend.Identity().Origin)) })
+}
+
 func TestAReplicaWithASuccessorIsNotCalled(t *testing.T) {
 	t.Parallel()
 	for _, count := range []int{1, 3} {
@@ -90,30 +107,71 @@ func TestAKilledReplicaIsCalledUntilItsRegistrationExpires(t *testing.T) {
 	})
 }
 
+// The member may regain the database behind the partition, and confirm logouts there.
+func TestAnUnregisteredReplicaThatHasJustBeenCutOffIsCalled(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		w := newDatabaseWorld(t, 2)
+		w.setLink(w.replicas[1], databaseDown)
+		w.pass(registeredTo + listedWithin)
+		w.setFirewall(w.replicas[1], firewall{zone: 1})
+		w.pass(repairedWithin)
+		w.setLink(w.replicas[0], databaseDown)
+		w.wantRefusal(w.replicas[0])
+	})
+}
+
 // The replica has lacked the database for so long that its registration has expired.
 func TestAnUnregisteredReplicaWithASuccessorIsNotCalled(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		w := newDatabaseWorld(t, 2)
 		crashed := w.replicas[1]
 		w.kill(crashed)
-		w.database.Change(func(tables *sqlmodel.Tables) {
-			delete(tables.Peers, int64(crashed.node.backend.Identity().Origin))
-		})
+		w.dropRegistration(crashed)
 		w.awaitReady(w.start(crashed.address))
 		w.pass(2 * time.Second)
 		w.wantService(databaseDown)
 	})
 }
 
-// A replica that wakes late excuses nobody, so it must not call one that had stopped before its last read.
-func TestAReplicaThatStoppedBeforeTheOutageIsNotCalled(t *testing.T) {
-	roll := &rollCall{readAt: time.Hour, asOf: time.Hour, answered: map[gossip.Origin]time.Duration{}}
-	roll.addMembers(&view{at: time.Hour + 15*time.Second, members: []gossip.Member{
-		{Origin: 1, Echoes: true, Left: true, Heard: 17 * time.Second},
-		{Origin: 2, Echoes: true, Left: true, Heard: 14 * time.Second},
-	}})
-	if _, isCalled := roll.answered[2]; !isCalled || len(roll.answered) != 1 {
-		t.Errorf("the roll call waits for %v, want only the replica that stopped after the read", roll.answered)
+// A replica that wakes late excuses nobody, so it must remember the goodbyes from before its freeze.
+func TestAReplicaThatStoppedBeforeAFreezeIsNotCalled(t *testing.T) {
+	t.Parallel()
+	for _, outageComesFirst := range []bool{false, true} {
+		inEachOutage(t, fmt.Sprint("outage first: ", outageComesFirst), 3, func(w *databaseWorld, outage sqlmodel.Faults) {
+			if outageComesFirst {
+				w.setOutage(outage)
+			}
+			w.stop(w.replicas[2])
+			w.setOutage(outage)
+			w.pass(worldStep)
+			w.wantServiceAfterFreeze(w.replicas[1])
+		})
+	}
+}
+
+// The new replicas know the one that has ended only from reports. The frozen replica reads those reports late, so that
+// the ended one seems to have run during the outage.
+func TestAnOldReportCallsNoReplicaThatHasEnded(t *testing.T) {
+	t.Parallel()
+	for _, isKilled := range []bool{false, true} {
+		inEachOutage(t, fmt.Sprint("killed: ", isKilled), 2, func(w *databaseWorld, outage sqlmodel.Faults) {
+			w.pass(repairedWithin)
+			ended := w.replicas[0]
+			if isKilled {
+				w.kill(ended)
+				w.dropRegistration(ended)
+			} else {
+				w.stop(ended)
+			}
+			w.pass(2 * time.Second)
+			w.awaitReady(w.start(ended.address))
+			hung := w.awaitReady(w.start(""))
+			w.stop(w.replicas[1])
+
+			w.setOutage(outage)
+			w.pass(time.Second)
+			w.wantServiceAfterFreeze(hung)
+		})
 	}
 }
 
@@ -212,7 +270,8 @@ func TestAReplicaThatHasHungIsExcusedWhenItStops(t *testing.T) {
 func TestANewMemberGetsTheWholeLimitToAnswer(t *testing.T) {
 	const old, added = gossip.Origin(1), gossip.Origin(2)
 	roll := rollCall{readAt: time.Minute, asOf: time.Hour, answered: map[gossip.Origin]time.Duration{old: time.Hour}}
-	roll.addMembers(&view{at: time.Hour + time.Second, members: []gossip.Member{{Origin: old}, {Origin: added}}})
+	members := []gossip.Member{{Origin: old, Alive: true}, {Origin: added, Alive: true}}
+	roll.addMembers(&view{at: time.Hour + time.Second, members: members})
 	if roll.moveToOldest(time.Hour + time.Second); roll.asOf != time.Hour || len(roll.answered) != 2 {
 		t.Errorf("the roll call is %+v, want it to call both members, and to stay as recent as it was", roll)
 	}
@@ -225,7 +284,7 @@ func TestASlowReadUndoesNoRollCall(t *testing.T) {
 		d := w.replicas[0].node.backend.(*databaseBackend)
 		peer := gossip.Origin(w.replicas[1].node.backend.Identity().Origin)
 		earlier := &rollCall{asOf: steady(), answered: map[gossip.Origin]time.Duration{peer: forever}}
-		next := (&databaseBackend{Log: d.Log, roll: earlier}).nextRollCall(steady() - time.Minute)
+		next := (&databaseBackend{Log: d.Log, roll: earlier}).nextRollCall(steady()-time.Minute, &view{}, promisedLag)
 		if next.asOf != earlier.asOf || next.answered[peer] != forever {
 			t.Errorf("the next roll call is %+v, want it to know what %+v knew", next, earlier)
 		}
