@@ -97,10 +97,11 @@ func TestDatabaseFaultsOverlappingRestart(t *testing.T) {
 	}
 }
 
-// openOnly gives the replicas' hosts a firewall that admits these ports, and the answers to the host's own packets.
+// openOnly gives the replicas' hosts a firewall that admits these ports, and the host's own TCP connections. It tracks
+// no UDP, because two replicas that an old one has introduced would open such a firewall by sending to each other.
 func (f *fleet) openOnly(ports string) {
 	for _, host := range f.hosts[:fleetSize] {
-		host.Filter("ct state established,related accept",
+		host.Filter("meta l4proto tcp ct state established accept",
 			"tcp dport {"+ports+"} accept", "udp dport {"+ports+"} accept", "drop")
 	}
 }
