@@ -181,7 +181,10 @@ func (b bug) searches() [][]string {
 	case slices.Contains(namedBugs, b):
 		return [][]string{scenarios, {"-run", "^TestSimNamed$", "-sim.named", "400"}}
 	case slices.Contains(faultBugs, b):
-		return [][]string{{"-run", "^TestSimFaultsInMemory$", "-sim.faults", "1000"}}
+		return [][]string{
+			{"-run", "^TestSimFaultsInMemory$", "-sim.faults", "100"},
+			{"-run", "^TestSimFaultsInMemory$", "-sim.replicas.from", "100", "-sim.faults", "900"},
+		}
 	case slices.Contains(replicaBugs, b):
 		return [][]string{
 			scenarios,
