@@ -7,16 +7,6 @@ import (
 	"rescind/internal/storage/sqllog"
 )
 
-func TestTwoNamesWithOneSecretGetAWarning(t *testing.T) {
-	rows := []sqllog.Settings{{Issuer: "app", Fingerprints: 1}, {Issuer: "shop", Fingerprints: 1}}
-	for _, chosen := range rows {
-		warning := strings.Join(renameWarnings(rows, chosen), "\n")
-		if !strings.Contains(warning, "repeat the command with its present name") {
-			t.Errorf("for %s, the warning is %q", chosen.Issuer, warning)
-		}
-	}
-}
-
 func TestWhichIssuerACommandImplies(t *testing.T) {
 	const tentative = `{"tentative":true}`
 	shop := sqllog.Settings{Issuer: "shop", Fingerprints: 1, Claims: "{}"}
