@@ -1,8 +1,8 @@
 //go:build ignore
 
-// This file extends logins.go for the releases that mark a parent's settings, and that store copies of a ban. A login
-// service has a follower. A script with only the secret then suspends the user "mallory", and so stores one ban under
-// the application's name and one under the default name.
+// This file extends logins.go for the releases that mark a parent's settings. A login service has a follower. A script
+// with only the secret then suspends the user "mallory" under the application's name. Up to release 0.14, it also
+// stores a copy of that ban under the default name.
 //
 // The zip file gets this entry for each of the stores "postgres" and "mariadb":
 //

@@ -1,6 +1,6 @@
 //go:build ignore
 
-// This file extends main.go for the releases that store links of names; see token/namelinks.go. An application with the
+// This file extends main.go for release 0.14, which alone stores links of names. An application with the
 // issuer name "former" ends the tokens of the user "mallory". It then takes the name "shop", and keeps "former" as an
 // alias. So the former name is linked to the secret, and to the present name.
 //
@@ -17,6 +17,8 @@ import (
 	"rescind/cluster"
 	"rescind/guard"
 )
+
+func init() { slowRecorders = append(slowRecorders, linkFiles) }
 
 func linkFiles(dir string) {
 	recordLinks(filepath.Join(dir, "links", "logout"), (*guard.Guard).LogoutUser)

@@ -80,7 +80,6 @@ func main() {
 	slow.Wait()
 	memoryFiles(dir)
 	creationFiles(dir)
-	linkFiles(dir)
 	backup := recordMember("disk", filepath.Join(dir, "buckets"), cluster.Config{DataDir: filepath.Join(dir, "data")})
 	check(os.WriteFile(filepath.Join(dir, "backup"), backup, 0o600))
 	recordMember("shared-log", filepath.Join(dir, "shared-log"), cluster.Config{

@@ -12,7 +12,7 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
-// A script has stored both copies of a ban beside a parent's settings; .ci/recorder/copies.go describes them.
+// A script has stored a ban, perhaps with a copy, beside a parent's settings; .ci/recorder/copies.go describes them.
 func TestReleasedCopiesOfABanOpenWhole(t *testing.T) {
 	withKey := program{open: func(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
 		variables := map[string]string{"RESCIND_CLUSTER_KEY": base64.StdEncoding.EncodeToString(recorded.Key)}
@@ -32,9 +32,12 @@ func TestReleasedCopiesOfABanOpenWhole(t *testing.T) {
 
 				r.InBubble(t, func(t *testing.T, _ *recorded.Recording) {
 					api := withKey.start(t, d)
-					wantBans(t, api.Guard, true)
+					wantBan(t, api.Guard, recorded.Issuer, true)
+					wantBan(t, api.Guard, guard.DefaultIssuer, !r.HasStatement)
+
 					repeatUntilStored(t, api.Reinstate, "mallory")
-					wantBans(t, api.Guard, false)
+					wantBan(t, api.Guard, recorded.Issuer, false)
+					wantBan(t, api.Guard, guard.DefaultIssuer, false)
 				})
 				if claims := admin(t, d, "SELECT claims FROM rescind_settings"); !strings.Contains(claims, `"parent"`) {
 					t.Errorf("the parent's settings have become %s", claims)
@@ -44,12 +47,10 @@ func TestReleasedCopiesOfABanOpenWhole(t *testing.T) {
 	})
 }
 
-func wantBans(t *testing.T, g *guard.Guard, want bool) {
+func wantBan(t *testing.T, g *guard.Guard, issuer string, want bool) {
 	t.Helper()
-	for _, issuer := range []string{recorded.Issuer, guard.DefaultIssuer} {
-		status := must(g.Verifier().Report().ExplainSubject(issuer, "mallory"))(t)
-		if isBanned := !status.SuspendedUntil.IsZero(); isBanned != want {
-			t.Errorf("under the issuer %s: %s", issuer, status.Why())
-		}
+	status := must(g.Verifier().Report().ExplainSubject(issuer, "mallory"))(t)
+	if isBanned := !status.SuspendedUntil.IsZero(); isBanned != want {
+		t.Errorf("under the issuer %s: %s", issuer, status.Why())
 	}
 }
