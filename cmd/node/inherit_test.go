@@ -301,7 +301,7 @@ func TestAWrittenFalseIsAFollowersOwnValue(t *testing.T) {
 	}
 }
 
-func TestAFollowerReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
+func TestAFollowerRefusesALogoutThatItsParentDoesNotLookUp(t *testing.T) {
 	t.Parallel()
 	parent := newLoginService(t, guard.Config{})
 	now := time.Now().Unix()
@@ -313,7 +313,7 @@ func TestAFollowerReportsALogoutThatItsParentDoesNotLookUp(t *testing.T) {
 			raw := signAtLogin(t, jwt.MapClaims{"sub": id, "sid": id, "other": "o" + id, "iat": now, "exp": now + 3600})
 			status, body := follower.ask("DELETE", route, raw, "")
 			if route == failing {
-				if status != http.StatusServiceUnavailable || !strings.Contains(body+follower.log.String(), "has filed") {
+				if status != http.StatusServiceUnavailable || !strings.Contains(body, "another value of "+field) {
 					t.Errorf("with %s, %s answers %d: %s", field, route, status, body)
 				}
 			} else if _, err := parent.Check(t.Context(), raw); status != http.StatusOK || !errors.Is(err, token.ErrRevoked) {

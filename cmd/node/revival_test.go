@@ -113,7 +113,7 @@ func TestAFollowerNeedsTheAliasThatHoldsBans(t *testing.T) {
 	openGuard(t, followguard.Open, aliased, login.followerEnv())
 }
 
-func TestAScriptsCopiesStopNeitherTheAPINorTheScript(t *testing.T) {
+func TestAScriptsBansStopNeitherTheAPINorTheScript(t *testing.T) {
 	t.Parallel()
 	l := newSharedList(t, sqltest.Postgres)
 	former := l.open(token.TrustedIssuer{SubjectClaim: "uid"})
@@ -127,7 +127,7 @@ func TestAScriptsCopiesStopNeitherTheAPINorTheScript(t *testing.T) {
 
 	l = newSharedList(t, sqltest.Postgres)
 	l.openAPI(shopIssuer)
-	l.do(l.openAPI(onlySecret).Suspend, "eve")
+	l.do(l.open(onlySecret).Suspend, "eve")
 	l.await(l.open(shopIssuer), l.mint("shop", "eve"), token.ErrSuspended)
 	l.do(l.open(onlySecret).Reinstate, "eve")
 

@@ -68,11 +68,10 @@ func (l sharedList) env(listen string) map[string]string {
 	}
 }
 
-// openAPI starts a program with a protected route, lets it check a token, and waits for its row.
+// openAPI starts a program, lets it check a token, and waits for its row.
 func (l sharedList) openAPI(issuer token.TrustedIssuer) *guard.Guard {
 	api := l.open(issuer)
 	l.await(api, l.mint(issuer.Issuer, "first"), nil)
-	api.Protect(http.NotFoundHandler())
 	l.awaitRow(cmp.Or(issuer.Issuer, guard.DefaultIssuer), "claims NOT LIKE '%tentative%'")
 	return api
 }
@@ -127,7 +126,7 @@ func (l sharedList) try(method func(context.Context, string) error, argument str
 	l.t.Helper()
 	fixtures.Eventually(l.t, "the database answers", func() bool {
 		err = method(l.t.Context(), argument)
-		return token.Status(err) != http.StatusServiceUnavailable || strings.Contains(err.Error(), "guard.Config")
+		return token.Status(err) != http.StatusServiceUnavailable || strings.Contains(err.Error(), "issuer")
 	})
 	return err
 }
@@ -139,11 +138,11 @@ func (l sharedList) do(method func(context.Context, string) error, argument stri
 	}
 }
 
-// wantIssuerError calls a method, whose error must name the setting with the issuer.
+// wantIssuerError calls a method, whose error must ask for another name.
 func (l sharedList) wantIssuerError(method func(context.Context, string) error, argument string) {
 	l.t.Helper()
-	if err := l.try(method, argument); !strings.Contains(fmt.Sprint(err), "guard.Config.Issuer.Issuer") {
-		l.t.Fatalf("got the error %v, want one that names the setting", err)
+	if err := l.try(method, argument); !strings.Contains(fmt.Sprint(err), "use their issuer's name") {
+		l.t.Fatalf("got the error %v, want one about the name", err)
 	}
 }
 

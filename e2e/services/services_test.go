@@ -187,7 +187,7 @@ func TestFollowerStartsFromAStandbyParent(t *testing.T) {
 
 		misnamed := s.newService("misnamed", "followguard", append(s.following(standby), "ISSUER=other")...)
 		said, err := misnamed.command("ban", "nobody").CombinedOutput()
-		if err == nil || !strings.Contains(string(said), "logged-out tokens would pass") {
+		if err == nil || !strings.Contains(string(said), "the settings differ from the parent's") {
 			s.Errorf("a follower with another issuer has said: %s", said)
 		}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"regexp"
@@ -22,7 +23,6 @@ import (
 	"rescind/guard/sessions"
 	"rescind/guard/sqlguard"
 	"rescind/internal/protocol/nodeapi"
-	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 	"rescind/internal/wiring/config"
@@ -151,15 +151,8 @@ func TestCommandsAnswerAsAnAdminPortDoes(t *testing.T) {
 	})
 }
 
-// recordsOfIssuers counts the records of a replica, without the links of names that a guard adds in the background.
-func recordsOfIssuers(r replica) (count int) {
-	ofLinks := r.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: recordfmt.RetiredKeyIssuer}).Issuer()
-	for issuer, held := range r.Holdings() {
-		if issuer != ofLinks {
-			count += held.Records
-		}
-	}
-	return count
+func recordsOf(t *testing.T, d *sqltest.Database) int {
+	return must(open(t, d).Backup(t.Context(), io.Discard))(t)
 }
 
 // The command and the guard each get a copy of one list, and must store the same records in it.
@@ -170,7 +163,9 @@ func TestCommandsStoreWhatAGuardStores(t *testing.T) {
 			Issuer: "https://shop.example", IssuerAliases: []string{"shop", "https://old.example/*"},
 			AuthTime: true, SubjectClaim: "uid", SessionClaim: "device",
 		}).with(variable)
-		p.start(t, d).Close()
+		first := p.start(t, d)
+		first.wantPassing(t, sign(t, jwt.MapClaims{"iss": "shop", "uid": "joe"})) // Both copies get the statement.
+		first.Close()
 		copied := sqltest.New(t, d.Server.Kind)
 		admin(t, copied, must(d.Dump())(t))
 
@@ -190,7 +185,7 @@ func TestCommandsStoreWhatAGuardStores(t *testing.T) {
 		repeatUntilStored(t, g.Reinstate, "eve")
 		g.Close()
 
-		if got, want := recordsOfIssuers(open(t, d)), recordsOfIssuers(open(t, copied)); got != want || got == 0 {
+		if got, want := recordsOf(t, d), recordsOf(t, copied); got != want || got == 0 {
 			t.Errorf("the commands leave %d records, and the guard %d", got, want)
 		}
 		a := p.start(t, d)

@@ -59,11 +59,6 @@ func TestCommandNamesWhatIsMissing(t *testing.T) {
 		renamed := token.TrustedIssuer{Issuer: "shop", IssuerAliases: []string{"app"}}
 		configured(renamed).with(name, key).start(t, d).Close()
 		unchanged(t, d, func() { refuses(right, "name one with --iss") })
-		for _, line := range []string{"suspend ann --iss app", "revoke --scope sub --id ann --iss app"} {
-			if c := right.succeeds(t, line); !strings.Contains(c.stderr.String(), `"shop" has the same secret`) {
-				t.Errorf("%s does not warn of a former name: %s", line, c.stderr.String())
-			}
-		}
 		for _, loss := range []string{"DELETE FROM rescind_settings", "DROP TABLE rescind_settings"} {
 			admin(t, d, loss)
 			unchanged(t, d, func() { refuses(right, "no replica has recorded its settings") })

@@ -129,6 +129,7 @@ func TestSessionWritesCommitSynchronously(t *testing.T) {
 // Only the recorded settings tell another application's user from the same user under the issuer's next name.
 func TestEndOthersBesideAnotherIssuer(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
+		declared := map[string]string{"RESCIND_TOKENS_CHANGE_UNTIL": time.Now().Add(time.Hour).Format(time.RFC3339)}
 		openAs := func(issuer string, aliases ...string) sessionApp {
 			g := must(sqlguard.Open(t.Context(), guard.Config{
 				Secret:   secret,
@@ -136,6 +137,7 @@ func TestEndOthersBesideAnotherIssuer(t *testing.T) {
 				Lifetime: time.Hour,
 				DB:       poolOf(t, d.URL()),
 				Logger:   new(logbook).logger(),
+				Getenv:   func(name string) string { return declared[name] },
 			}))(t)
 			t.Cleanup(func() { g.Close() })
 			return sessionsOf(t, g, sessions.Config{})
