@@ -13,7 +13,7 @@
 //	database    replicas with PostgreSQL or MariaDB: crashes, restores, failovers, roles and freezes
 //	outages     the default settings in every mode: how long an ended token passes, and whether a good one is refused
 //	sqlstore    the database store, both imports, sessions and the commands, with real servers and each driver
-//	bans        every combination of programs that ban a user, and that lift the ban
+//	bans        programs with different issuer names on one list: their starts, bans, renames and rollouts
 //	sessions    package sessions with Chromium and phones, through rollouts and the promotion of a standby
 //	rollouts    changes of the store, the lifetime, the secret and the release under running replicas
 //	members     "rescind serve" with disks or JetStream, and its followers, under faults and load

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rescind/cmd/node/e2e/internal/launch"
+	"rescind/guard/sqlguard"
 	"rescind/internal/testing/sqltest"
 )
 
@@ -52,7 +53,7 @@ func testMatrix(t *testing.T, template template, name string) {
 	rewrites := *updates && template.kind == sqltest.Postgres
 
 	var mu sync.Mutex // mu guards results.
-	results := map[setUp][]row{}
+	results := map[setUp]result{}
 	t.Cleanup(func() {
 		if rewrites && !t.Failed() && len(results) == len(setUps) {
 			launch.Must(t, os.WriteFile(path, []byte(goldenOf(setUps, results)), 0o644))
@@ -65,52 +66,67 @@ func testMatrix(t *testing.T, template template, name string) {
 		}
 		t.Run(s.testName(), func(t *testing.T) {
 			t.Parallel()
-			rows := play(t, s, template.clone(t))
-			if got, want := gridOf(rows), gridIn(string(golden), s); got != want && !rewrites {
+			played := play(t, s, template.clone(t))
+			if got, want := gridOf(played), gridIn(string(golden), s); got != want && !rewrites {
 				t.Errorf("the results are\n%s\nbut %s has\n%s", got, path, want)
 			}
-			for _, c := range slices.Concat(rows...) {
+			if played.refused != "" && s.hasOneConfig() {
+				t.Errorf("%s is refused, although all programs share one Config", played.refused)
+			}
+			for _, c := range slices.Concat(played.rows...) {
 				if promise := c.brokenPromise(s); promise != "" {
 					t.Errorf("%s; but after a ban by %s, %s has the result %s for %q: %s",
-						promise, c.banner.label, c.by.label, c.mark(), c.action, c.reply.text)
+						promise, c.banner.label, c.by.label, c.outcome, c.action, c.reply.text)
 				}
 			}
 
 			mu.Lock()
 			defer mu.Unlock()
-			results[s] = rows
+			results[s] = played
 		})
 	}
 }
 
 // brokenPromise returns the promise that a cell of s breaks, or "". No golden file excuses that.
 func (c *cell) brokenPromise(s setUp) string {
-	isFalse := c.outcome == tokenPasses || c.outcome == staysBanned || c.outcome == wrongLookUp
-	isByAPI := c.by.column == "Ag" || c.by.column == "Aa"
+	isFalse := c.outcome != works && c.outcome != fails && c.outcome != notPlayed
 	switch {
-	case s.hasOneConfig() && c.mark() != string(works):
-		return "programs that share one Config never fail or warn"
-	case c.outcome == staysBanned && (isByAPI || c.by.column == c.banner.column):
-		return "the API, and whoever has made a ban, can lift or shorten all of its copies"
-	case isFalse && !c.by.isMethod && !c.reply.isAboutNames():
-		return "an admin API or a command warns of a false success"
+	case s.hasOneConfig() && c.outcome != works:
+		return "programs that share one Config never fail"
+	case isFalse && !s.looksCorrect() && !c.isKnownMiss(s):
+		return "a call works or fails"
 	}
 	return ""
 }
 
+// isKnownMiss reports whether c may have a wrong result, although its set-up does not look correct.
+func (c *cell) isKnownMiss(s setUp) bool {
+	// The last release's command only warns of a name that the API does not look up.
+	isOldCommand := s.fleet == oldHelpers || s.fleet == upgraded && c.action == ban
+	if isOldCommand && c.by.column == "CS" {
+		return true
+	}
+
+	// A guard that the server's name has shut out accepts no token, but still answers look-ups under its own name.
+	isShutOut := s.fleet == served && s.isSecondFirst
+	return isShutOut && c.by.column == "Sa" && c.outcome == wrongLookUp
+}
+
 // play plays a set-up. Guards in this process get a virtual clock, which stands still while the database works. Their
 // waits then cost nothing, and a busy machine does not move two bans apart.
-func play(t *testing.T, s setUp, db *sqltest.Database) (rows []row) {
+func play(t *testing.T, s setUp, db *sqltest.Database) (played result) {
 	playIn := func(t *testing.T) {
 		running := &site{T: t, setUp: s, db: db, pool: openPool(t, db)}
-		rows = running.play()
+		running.pool.SetMaxOpenConns(2 * cellsAtOnce) // The commands share this pool.
+		running.pool.SetMaxIdleConns(2 * cellsAtOnce)
+		played = running.play()
 	}
 	if s.fleet == inProcess {
 		inVirtualTime(t, playIn)
 	} else {
 		playIn(t)
 	}
-	return rows
+	return played
 }
 
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
@@ -129,8 +145,10 @@ type template struct {
 
 func newTemplate(t *testing.T, kind sqltest.Kind) template {
 	db := sqltest.New(t, kind)
-	launch.Must(t, openGuard(t, db, named.settings).Close())
-	_, err := db.Admin("DELETE FROM rescind_settings")
+	g, err := sqlguard.Open(t.Context(), configOf(t, db, named.settings))
+	launch.Must(t, err)
+	launch.Must(t, g.Close())
+	_, err = db.Admin("DELETE FROM rescind_settings")
 	launch.Must(t, err)
 
 	dump, err := db.Dump()

@@ -3,6 +3,7 @@ package bans
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -39,10 +40,10 @@ func (c *cell) changesBan() bool { return c.action == lift || c.action == shorte
 // row has the cells of one banner. The first is only a ban.
 type row []*cell
 
-func rowsOf(entrances []entrance) (rows []row) {
+func rowsOf(entrances []entrance, actions []action) (rows []row) {
 	for i, banner := range entrances {
 		r := row{{banner: banner, by: banner, action: ban, user: fmt.Sprint("user", i)}}
-		for _, a := range []action{lift, shorten, lookUp} {
+		for _, a := range actions {
 			for _, by := range entrances {
 				if by.isMethod && a != lift {
 					continue
@@ -59,18 +60,36 @@ func rowsOf(entrances []entrance) (rows []row) {
 	return rows
 }
 
+// result is what has happened in a set-up.
+type result struct {
+	refused string // This program has not started. The set-up then has no rows.
+	rows    []row
+}
+
+// actions returns what follows a ban. Only the last release stores a ban twice, and shortening must then reach both.
+func (s *site) actions() []action {
+	if s.fleet.needsLastRelease() {
+		return []action{lift, shorten, lookUp}
+	}
+	return []action{lift, lookUp}
+}
+
 // play runs every cell of the set-up. Tokens are checked last, because a program's first token changes how it files.
-func (s *site) play() []row {
-	s.start(s.fleet == upgraded)
-	rows := rowsOf(s.entrances())
+func (s *site) play() result {
+	if refused := s.start(s.fleet == upgraded); refused != "" {
+		return result{refused: refused}
+	}
+	rows := rowsOf(s.entrances(), s.actions())
 	s.inEachCell(rows, s.banUser)
 	if s.fleet == upgraded {
 		s.apiProgram.stop()
 		s.secondProgram.stop()
 		if s.api.name == "" && s.second.name != "" {
-			s.second.alias = s.api.issuer() // Without this upgrade step, the program would miss bans, and not start.
+			s.second.alias = s.api.issuer() // The last release needs this alias too, to start beside the API's bans.
 		}
-		s.start(false)
+		if refused := s.start(false); refused != "" {
+			s.Fatalf("%s does not start after the upgrade", refused)
+		}
 	}
 	s.awaitLog(s.apiProgram, s.secondProgram)
 
@@ -85,13 +104,15 @@ func (s *site) play() []row {
 		}
 	})
 	s.awaitLog(s.apiProgram, s.secondProgram)
-	lastEnd := time.Now().Add(s.shortBan())
-	fixtures.Eventually(s, "the shortened bans have ended", func() bool { return time.Now().After(lastEnd) })
+	if slices.Contains(s.actions(), shorten) {
+		lastEnd := time.Now().Add(shortBan)
+		fixtures.Eventually(s, "the shortened bans have ended", func() bool { return time.Now().After(lastEnd) })
+	}
 
 	for _, r := range rows {
 		s.judge(r)
 	}
-	return rows
+	return result{rows: rows}
 }
 
 func (r row) skipRest() {
@@ -100,10 +121,12 @@ func (r row) skipRest() {
 	}
 }
 
+const cellsAtOnce = 6
+
 // inEachCell calls step for the cells that have no outcome yet, several at a time.
 func (s *site) inEachCell(rows []row, step func(*cell)) {
 	var steps sync.WaitGroup
-	slots := make(chan struct{}, 12)
+	slots := make(chan struct{}, cellsAtOnce)
 	for _, r := range rows {
 		for _, c := range r {
 			if c.outcome != "" {
@@ -140,11 +163,13 @@ func (s *site) act(c *cell, e entrance, a action) {
 func (s *site) awaitLog(programs ...*program) {
 	s.barriers++
 	user := fmt.Sprint("barrier", s.barriers)
-	fixtures.Eventually(s, "the barrier is stored", func() bool {
-		return s.command("revoke", "--scope", "sub", "--id", user, "--iss", s.api.issuer()).isSuccess
-	})
+	iss := s.api.issuer()
+	if !s.hasRow(iss, isProven) { // The API has adopted the name.
+		iss = s.second.issuer()
+	}
+	s.mustCommand("revoke", "--scope", "sub", "--id", user, "--iss", iss)
 
-	question := fmt.Sprintf(`{"sub": %q, "iss": %q}`, user, s.api.issuer())
+	question := fmt.Sprintf(`{"sub": %q, "iss": %q}`, user, iss)
 	for _, p := range programs {
 		if p == nil {
 			continue
@@ -202,10 +227,11 @@ func (s *site) refusals(isSeparate bool, user string) (refusals, judges int) {
 	case isSeparate:
 		programs = []*program{s.secondProgram}
 		secret, iss = s.second.secret, s.second.name
-	case s.role.protects && !s.role.hasOwnLogin && acceptsTokens:
+	case s.second != absent && !s.role.hasOwnLogin && acceptsTokens:
 		programs = append(programs, s.secondProgram)
 	}
 
+	programs = slices.DeleteFunc(programs, func(p *program) bool { return p.isShutOut(mint(secret, iss, user)) })
 	for _, p := range programs {
 		isBanned := false
 		fixtures.Eventually(s, "a new token passes, or its user is banned", func() bool {

@@ -27,19 +27,14 @@ const (
 	lookUp  action = "look up"
 )
 
-// shortBan returns how long a shortened ban lasts. In real time, it must outlast a request on a busy machine.
-func (s *site) shortBan() time.Duration {
-	if s.fleet == inProcess {
-		return 3 * time.Second
-	}
-	return 20 * time.Second
-}
+// shortBan is how long a shortened ban lasts. It must outlast a request on a busy machine.
+const shortBan = 20 * time.Second
 
 // entrance is a way to ban a user.
 type entrance struct {
 	label, column string
 	isSeparate    bool // Its caller means the users of the separate application.
-	isMethod      bool // It is a guard's method, which can only ban and lift, and has no receipt for a warning.
+	isMethod      bool // It is a guard's method, which can only ban and lift.
 
 	try func(action, string) reply
 }
@@ -50,8 +45,9 @@ type reply struct {
 	text      string
 }
 
-// aboutNames matches an error or a warning about issuer names, which says what to change.
-var aboutNames = regexp.MustCompile(`Issuer\.Issuer|rescind_settings|--iss|no replica has recorded the issuer`)
+// aboutNames matches a text about issuer names, which says what to change.
+var aboutNames = regexp.MustCompile(
+	`issuer's name|issuer-aliases|Issuer\.Issuer|rescind_settings|--iss|no replica has recorded the issuer`)
 
 func (r reply) isAboutNames() bool  { return aboutNames.MatchString(r.text) }
 func (r reply) saysSuspended() bool { return strings.Contains(r.text, "The user is suspended") }
@@ -74,12 +70,12 @@ func (s *site) entrances() (all []entrance) {
 	if s.fleet != served {
 		all = append(all, methodsOf(api, "API's guard", "Ag"))
 	}
-	all = append(all, s.adminOf(api, "API's admin", "Aa"))
+	all = append(all, adminOf(api, "API's admin", "Aa"))
 
 	if s.second != absent {
 		second := func() *program { return s.secondProgram }
 		methods := methodsOf(second, "second's guard", "Sg")
-		for _, e := range []entrance{methods, s.adminOf(second, "second's admin", "Sa")} {
+		for _, e := range []entrance{methods, adminOf(second, "second's admin", "Sa")} {
 			e.isSeparate = s.second.isSeparate
 			all = append(all, e)
 		}
@@ -120,13 +116,13 @@ func methodsOf(p func() *program, label, column string) entrance {
 }
 
 // requestFor returns the request of the admin API for an action.
-func (s *site) requestFor(a action, user string) (path, body string) {
+func requestFor(a action, user string) (path, body string) {
 	const patiently = "?timeout=1m"
 	switch a {
 	case lift:
 		return "/v1/subjects/" + user + "/reinstate" + patiently, "{}"
 	case shorten:
-		until := time.Now().Add(s.shortBan()).Format(time.RFC3339Nano)
+		until := time.Now().Add(shortBan).Format(time.RFC3339Nano)
 		return "/v1/subjects/" + user + "/suspend" + patiently, fmt.Sprintf(`{"until": %q}`, until)
 	case lookUp:
 		return "/v1/explain", fmt.Sprintf(`{"sub": %q}`, user)
@@ -134,9 +130,9 @@ func (s *site) requestFor(a action, user string) (path, body string) {
 	return "/v1/subjects/" + user + "/suspend" + patiently, "{}"
 }
 
-func (s *site) adminOf(p func() *program, label, column string) entrance {
+func adminOf(p func() *program, label, column string) entrance {
 	try := func(a action, user string) reply {
-		path, body := s.requestFor(a, user)
+		path, body := requestFor(a, user)
 		return replyOf(send(p().admin, "POST "+path, adminToken, body))
 	}
 	return entrance{label: label, column: column, try: try}
@@ -149,13 +145,13 @@ func (s *site) commandWith(iss, column string) entrance {
 		flags = []string{"--iss", iss}
 	}
 	try := func(a action, user string) reply {
-		if s.fleet == inProcess {
+		if !s.hasOldCommands {
 			return s.visit(iss, a, user)
 		}
 		args := map[action][]string{
 			ban:     {"suspend", user, "--timeout=1m"},
 			lift:    {"reinstate", user, "--timeout=1m"},
-			shorten: {"suspend", user, "--timeout=1m", "--until", s.shortBan().String()},
+			shorten: {"suspend", user, "--timeout=1m", "--until", shortBan.String()},
 			lookUp:  {"check", "--subject", user},
 		}[a]
 		r := s.command(append(args, flags...)...)
@@ -176,7 +172,7 @@ func (s *site) visit(iss string, a action, user string) reply {
 	}
 	defer list.Close()
 
-	path, body := s.requestFor(a, user)
+	path, body := requestFor(a, user)
 	status, answer, err := list.Post(s.Context(), path, strings.NewReader(body))
 	if err != nil {
 		return reply{text: err.Error()}
@@ -199,4 +195,16 @@ func (s *site) command(args ...string) reply {
 	root.SetErr(&output)
 	code := client.Execute(s.Context(), root, args...)
 	return reply{isSuccess: code == client.ExitOK, text: output.String()}
+}
+
+// mustCommand runs a command that must succeed. A busy machine may make its first runs fail.
+func (s *site) mustCommand(args ...string) {
+	s.Helper()
+	var r reply
+	for range 10 {
+		if r = s.command(append(args, "--timeout=1m")...); r.isSuccess {
+			return
+		}
+	}
+	s.Fatalf("%q fails: %s", args, r.text)
 }

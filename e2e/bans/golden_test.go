@@ -13,13 +13,18 @@ const legend = `# In each grid, a row says who bans a user. Its first cell is th
 #   Ag, Aa  the API's guard, and its admin API     C       the command with --database
 #   Sg, Sa  the second program's                   CA, CS  the same, with --iss and the API's or the second's name
 #
-#   .  works                        P  success, but a token passes           X  reaches the separate application
-#   e  an error                     S  success, but the user stays banned    !  the answer warns of issuer names
-#   -  the ban has not worked       L  a wrong look-up
+#   .  works                        P  success, but a token passes           L  a wrong look-up
+#   e  an error                     S  success, but the user stays banned    X  reaches the separate application
+#   -  the ban has not worked
 `
 
-// gridOf returns the results of a set-up as text.
-func gridOf(rows []row) string {
+// gridOf returns the result of a set-up as text.
+func gridOf(of result) string {
+	if of.refused != "" {
+		return "  " + of.refused + " is refused at its start\n"
+	}
+
+	rows := of.rows
 	const labelWidth = 22
 	actions := strings.Repeat(" ", labelWidth)
 	columns := actions
@@ -47,25 +52,18 @@ func gridOf(rows []row) string {
 }
 
 func (r row) marks() string {
-	marks := fmt.Sprintf("%-4s", r[0].mark())
+	marks := fmt.Sprintf("%-4s", r[0].outcome)
 	for i, c := range r[1:] {
 		if c.action != r[i].action {
 			marks += "| "
 		}
-		marks += fmt.Sprintf("%-3s", c.mark())
+		marks += fmt.Sprintf("%-3s", c.outcome)
 	}
 	return marks
 }
 
-func (c *cell) mark() string {
-	if c.outcome != notPlayed && c.reply.isSuccess && c.reply.isAboutNames() {
-		return string(c.outcome) + "!"
-	}
-	return string(c.outcome)
-}
-
 // goldenOf returns the content of a golden file. The set-ups of a family that have the same results share one grid.
-func goldenOf(setUps []setUp, results map[setUp][]row) string {
+func goldenOf(setUps []setUp, results map[setUp]result) string {
 	type group struct {
 		family, grid string
 		variants     []string
@@ -81,32 +79,9 @@ func goldenOf(setUps []setUp, results map[setUp][]row) string {
 		groups[i].variants = append(groups[i].variants, s.variant())
 	}
 
-	text := legend + "\n" + countsOf(results)
+	text := legend
 	for _, g := range groups {
 		text += fmt.Sprintf("\n%s\n- %s\n%s", g.family, strings.Join(g.variants, "\n- "), g.grid)
-	}
-	return text
-}
-
-// countsOf counts the cells by their outcome. A cell whose ban has not worked has that ban's outcome.
-func countsOf(results map[setUp][]row) string {
-	all := map[outcome]int{}
-	warned := map[outcome]int{}
-	for _, rows := range results {
-		for _, r := range rows {
-			for _, c := range r {
-				if c.outcome == notPlayed {
-					c = r[0]
-				}
-				all[c.outcome]++
-				warned[c.outcome] += strings.Count(c.mark(), "!")
-			}
-		}
-	}
-
-	text := "      cells  with a warning\n"
-	for _, o := range []outcome{works, fails, tokenPasses, staysBanned, wrongLookUp, crosses} {
-		text += fmt.Sprintf("  %s  %6d  %14d\n", o, all[o], warned[o])
 	}
 	return text
 }

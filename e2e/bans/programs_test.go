@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -12,7 +13,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,6 +43,35 @@ type program struct {
 	routes http.Handler // These are the routes of e2e/services/program. A server has only /v1/check.
 	admin  http.Handler
 	stop   func()
+
+	process *launch.Process // A guard in this process has none.
+	isOld   bool            // The program is of the last release.
+	log     func() string
+	refusal string // This is why the program has not started, or "".
+}
+
+// isShutOut reports whether p has started, but refuses every token because its issuer does not fit the list.
+func (p *program) isShutOut(raw string) bool {
+	isUnavailable := send(p.routes, "GET /v1/check", raw, "").Code == http.StatusServiceUnavailable
+	return isUnavailable && strings.Contains(p.log(), "the issuers do not fit the list")
+}
+
+// logbook is the log of a guard in this process.
+type logbook struct {
+	mu   sync.Mutex // mu guards text.
+	text strings.Builder
+}
+
+func (l *logbook) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(line)
+}
+
+func (l *logbook) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
 }
 
 // site is a set-up that runs.
@@ -55,76 +87,128 @@ type site struct {
 	barriers                  int
 }
 
-// start starts the programs in their order. If isOld is set, all are of the last release.
-func (s *site) start(isOld bool) {
+// start starts the programs in their order, and returns the one that is refused, or "". If isOld is set, all are of the
+// last release.
+func (s *site) start(isOld bool) (refused string) {
 	s.hasOldCommands = isOld || s.fleet == oldHelpers
 	if s.api == renamed {
-		former := s.open(named.settings, true)
+		former := s.open(named.settings)
 		s.show(former, named.settings, named.iss)
 		former.stop()
 	}
 
-	if s.isSecondFirst {
-		s.startSecond(s.hasOldCommands)
+	if s.isSecondFirst && !s.startSecond(s.hasOldCommands) {
+		return "the second program"
 	}
-	s.startAPI(isOld || s.fleet == oldAPI)
-	if !s.isSecondFirst && s.second != absent {
-		s.startSecond(s.hasOldCommands)
+	if !s.startAPI(isOld || s.fleet == oldAPI) {
+		return "the API"
 	}
+	if !s.isSecondFirst && s.second != absent && !s.startSecond(s.hasOldCommands) {
+		return "the second program"
+	}
+	return ""
 }
 
-func (s *site) startAPI(isOld bool) {
+// isAdmitted reports whether p has started. Only its issuer's name may have prevented that.
+func (s *site) isAdmitted(p *program) bool {
+	if p.refusal != "" && !strings.Contains(p.refusal, "RESCIND_TOKENS_CHANGE_UNTIL") {
+		s.Fatal(p.refusal)
+	}
+	return p.refusal == ""
+}
+
+func (s *site) startAPI(isOld bool) (isAdmitted bool) {
 	switch {
 	case s.fleet == inProcess:
-		s.apiProgram = s.open(s.api.settings, true)
+		s.apiProgram = s.open(s.api.settings)
 	case s.fleet == served:
-		s.apiProgram = s.serve()
+		s.apiProgram = s.serve(s.serverSettings(s.api.settings), s.inDatabase()...)
 	case s.role.follows:
-		s.feed = launch.FreeAddr(s)
-		s.apiProgram = s.launchMember(s.api.settings, isOld, "RESCIND_FOLLOW_LISTEN="+s.feed, "RESCIND_FOLLOW_WRITES=allow")
+		s.apiProgram = s.launchMember(s.api.settings, isOld, s.asParent()...)
 	default:
 		s.apiProgram = s.launchMember(s.api.settings, isOld)
 	}
+	if !s.isAdmitted(s.apiProgram) {
+		return false
+	}
+
 	s.show(s.apiProgram, s.api.settings, s.api.iss)
+
+	// A server's row does not show whether it has stated its name, but a write waits for that. A program with a former
+	// name is judged by the records, so it must not race with the first.
+	if s.fleet == served || s.api == renamed {
+		s.ban(s.apiProgram, "nobody")
+	}
+	return true
 }
 
-func (s *site) startSecond(isOld bool) {
+func (s *site) startSecond(isOld bool) (isAdmitted bool) {
 	switch {
 	case s.fleet == inProcess:
-		s.secondProgram = s.open(s.second.settings, s.role.protects)
+		s.secondProgram = s.open(s.second.settings)
 	case s.role.follows:
 		s.secondProgram = s.launchFollower(s.second.settings)
+		s.awaitRow(s.api.issuer(), "claims LIKE '%parent%'")
 	default:
 		s.secondProgram = s.launchMember(s.second.settings, isOld)
 	}
 
 	switch {
+	case !s.isAdmitted(s.secondProgram):
+		return false
 	case !s.role.seesToken:
 	case s.second.isSeparate, s.role.hasOwnLogin:
 		s.show(s.secondProgram, s.second.settings, cmp.Or(s.second.name, "office"))
 	default:
 		s.show(s.secondProgram, s.second.settings, s.api.iss)
 	}
+	return true
 }
 
-// show lets a program check its first token, and waits until the program has recorded its settings.
+// isProven is the condition on a row of rescind_settings whose writer has seen a token.
+const isProven = "claims NOT LIKE '%tentative%'"
+
+// show lets a program check its first token, and waits until the program has stated its name. A follower and a guard
+// that has adopted a name state nothing.
 func (s *site) show(p *program, own settings, iss string) {
 	send(p.routes, "GET /v1/check", mint(own.secret, iss, "first"), "")
 	if s.fleet == inProcess {
 		synctest.Wait()
-	} else if p == s.apiProgram || !s.role.follows {
-		s.awaitRow(own.issuer(), "claims NOT LIKE '%tentative%'")
+		return
+	}
+
+	isFollower := p != s.apiProgram && s.role.follows
+	hasAdopted := own.name == "" && !p.isOld && s.hasRow(named.name, "true")
+	if !isFollower && !hasAdopted {
+		s.awaitRow(own.issuer(), isProven)
 	}
 }
 
-func (s *site) awaitRow(issuer, condition string) {
+// ban bans a user at p's admin API.
+func (s *site) ban(p *program, user string) {
+	s.Helper()
+	if r := s.do(adminOf(func() *program { return p }, "the admin API", ""), ban, user); !r.isSuccess {
+		s.Fatal(r.text)
+	}
+}
+
+func (s *site) hasRow(issuer, condition string) bool {
 	query := fmt.Sprintf("SELECT 1 FROM rescind_settings WHERE issuer = '%s' AND %s", issuer, condition)
-	fixtures.Eventually(s, query, func() bool { return s.pool.QueryRowContext(s.Context(), query).Scan(new(int)) == nil })
+	err := s.pool.QueryRowContext(s.Context(), query).Scan(new(int))
+	if !errors.Is(err, sql.ErrNoRows) {
+		launch.Must(s, err)
+	}
+	return err == nil
+}
+
+func (s *site) awaitRow(issuer, condition string) {
+	s.Helper()
+	fixtures.Eventually(s, "the row of "+issuer+" has "+condition, func() bool { return s.hasRow(issuer, condition) })
 }
 
 func mint(secret, iss, user string) string {
 	now := time.Now().Unix()
-	claims := jwt.MapClaims{"sub": user, "sid": "phone of " + user, "iat": now, "exp": now + 600}
+	claims := jwt.MapClaims{"sub": user, "uid": user, "sid": "phone of " + user, "iat": now, "exp": now + 1800}
 	if iss != "" {
 		claims["iss"] = iss
 	}
@@ -139,27 +223,30 @@ func openPool(t *testing.T, db *sqltest.Database) *sql.DB {
 	return pool
 }
 
-func openGuard(t *testing.T, db *sqltest.Database, own settings) *guard.Guard {
-	g, err := sqlguard.Open(t.Context(), guard.Config{
-		Secret:   []byte(own.secret),
-		Issuer:   token.TrustedIssuer{Issuer: own.name, IssuerAliases: strings.Fields(own.alias)},
-		Lifetime: time.Hour,
-		DB:       openPool(t, db),
-		Logger:   quiet,
-		Getenv:   func(string) string { return "" },
-	})
-	launch.Must(t, err)
-	t.Cleanup(func() { g.Close() })
-	return g
+func configOf(t *testing.T, db *sqltest.Database, own settings) guard.Config {
+	return guard.Config{
+		Secret:    []byte(own.secret),
+		Issuer:    token.TrustedIssuer{Issuer: own.name, IssuerAliases: strings.Fields(own.alias)},
+		UserClaim: own.userClaim,
+		Lifetime:  time.Hour,
+		DB:        openPool(t, db),
+		Logger:    quiet,
+		Getenv:    func(string) string { return "" },
+	}
 }
 
 // open opens a guard in this process. Its admin API is built as in package auto, but has no listener, which would stop
 // the virtual clock.
-func (s *site) open(own settings, protects bool) *program {
-	g := openGuard(s.T, s.db, own)
-	if protects {
-		g.Protect(http.NotFoundHandler())
+func (s *site) open(own settings) *program {
+	log := new(logbook)
+	cfg := configOf(s.T, s.db, own)
+	cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
+	g, err := sqlguard.Open(s.Context(), cfg)
+	if err != nil {
+		return &program{refusal: err.Error()}
 	}
+	s.Cleanup(func() { g.Close() })
+
 	api, err := httpapi.New(httpapi.Config{
 		Node:       g.Node().(httpapi.Node),
 		Verifier:   g.Verifier(),
@@ -183,60 +270,112 @@ func (s *site) open(own settings, protects bool) *program {
 			}
 		})
 	}
-	return &program{routes: routes, admin: api.AdminHandler(), stop: func() { g.Close() }}
+	return &program{routes: routes, admin: api.AdminHandler(), stop: func() { g.Close() }, log: log.String}
 }
 
 func (s *site) launchMember(own settings, isOld bool, env ...string) *program {
-	driver := map[sqltest.Kind]string{sqltest.Postgres: "pgx", sqltest.MariaDB: "mysql"}[s.db.Server.Kind]
-	args := []string{"-driver", driver, "-dsn", s.db.DSN()}
-	return s.launchService(own, isOld, args, append(env, "RESCIND_GOSSIP_OFF=true"))
+	return s.launchService(own, isOld, s.databaseFlags(), append(env, "RESCIND_GOSSIP_OFF=true"))
 }
 
-func (s *site) launchFollower(own settings) *program {
+// databaseFlags returns the flags that give e2e/services/program the database.
+func (s *site) databaseFlags() []string {
+	driver := map[sqltest.Kind]string{sqltest.Postgres: "pgx", sqltest.MariaDB: "mysql"}[s.db.Server.Kind]
+	return []string{"-driver", driver, "-dsn", s.db.DSN()}
+}
+
+// inDatabase returns the variables that give a server the database.
+func (s *site) inDatabase() []string {
+	return []string{"RESCIND_STORE_URL=" + s.db.URL(), "RESCIND_GOSSIP_OFF=true"}
+}
+
+// asParent returns the variables of the member that has the followers.
+func (s *site) asParent() []string {
+	s.feed = launch.FreeAddr(s)
+	return []string{"RESCIND_FOLLOW_LISTEN=" + s.feed, "RESCIND_FOLLOW_WRITES=allow"}
+}
+
+// asFollower returns the variables of a follower of that member.
+func (s *site) asFollower() []string {
 	key, _, err := sqllog.Inspect(s.Context(), s.pool, "rescind", nil, time.Now)
 	launch.Must(s, err)
-	env := []string{
+	return []string{
 		"RESCIND_CLUSTER_FOLLOW=" + s.feed,
 		"RESCIND_FOLLOW_KEY=" + stream.DeriveKeys(key, "rescind").FollowerText(),
 	}
-	p := s.launchService(own, false, nil, env)
-	s.awaitRow(s.api.issuer(), "claims LIKE '%parent%'")
-	return p
 }
 
-// launchService starts a process with package auto.
-func (s *site) launchService(own settings, isOld bool, args, env []string) *program {
+func (s *site) launchFollower(own settings) *program {
+	return s.launchService(own, false, nil, s.asFollower())
+}
+
+// serviceCommand returns a run of e2e/services/program.
+func (s *site) serviceCommand(own settings, isOld bool, args, env []string) *exec.Cmd {
 	path := filepath.Join(*previous, "service")
 	if !isOld {
 		path = launch.Build(s, "service", "rescind/cmd/node/e2e/services/program")
 	}
-	addr := launch.FreeAddr(s)
-	cmd := exec.Command(path, append(args, "-addr", addr, "-lifetime", "1h")...)
-	cmd.Env = append(env, "SECRET="+own.secret, "ISSUER="+own.name, "ALIAS="+own.alias)
+	cmd := exec.Command(path, append([]string{"-lifetime", "1h"}, args...)...)
+	cmd.Env = slices.Concat(env, []string{
+		"SECRET=" + own.secret, "ISSUER=" + own.name, "ALIAS=" + own.alias, "USER_CLAIM=" + own.userClaim,
+	})
+	return cmd
+}
 
+// launchService starts a process with package auto, unless args name another.
+func (s *site) launchService(own settings, isOld bool, args, env []string) *program {
+	addr := launch.FreeAddr(s)
+	p := s.run(s.serviceCommand(own, isOld, append([]string{"-addr", addr}, args...), env), addr)
+	p.isOld = isOld
+	return p
+}
+
+// serverSettings returns the path of a new file of settings for rescind serve.
+func (s *site) serverSettings(issuers ...settings) string {
+	return s.writeFile("rescind.yaml", s.serverText("", issuers...))
+}
+
+// serverText returns the content of such a file. more has further members of "tokens", each with a comma.
+func (s *site) serverText(more string, issuers ...settings) string {
+	var entries []string
+	for _, own := range issuers {
+		entries = append(entries, fmt.Sprintf("{issuer: %q, issuer-aliases: [%s], subject-claim: %q, hs256-secret-file: %q}",
+			own.name, own.alias, cmp.Or(own.userClaim, "sub"), s.writeFile("secret", own.secret)))
+	}
+	return fmt.Sprintf("tokens: {max-lifetime: 1h, %s issuers: [%s]}", more, strings.Join(entries, ", "))
+}
+
+// serve starts rescind serve with a file of settings.
+func (s *site) serve(file string, env ...string) *program {
+	addr := launch.FreeAddr(s)
+	cmd := exec.Command(launch.Rescind(s), "serve", "--config", file, "--http.addr", addr, "--shutdown.delay", "0s")
+	cmd.Env = env
 	return s.run(cmd, addr)
 }
 
-// serve starts rescind serve as the API.
-func (s *site) serve() *program {
-	issuers := fmt.Sprintf("tokens: {max-lifetime: 1h, issuers: [{issuer: %s, hs256-secret-file: %q}]}",
-		s.api.name, s.writeFile("secret", s.api.secret))
-	addr := launch.FreeAddr(s)
-	cmd := exec.Command(launch.Rescind(s), "serve", "--config", s.writeFile("rescind.yaml", issuers), "--http.addr", addr)
-	cmd.Env = []string{"RESCIND_STORE_URL=" + s.db.URL(), "RESCIND_GOSSIP_OFF=true"}
-	return s.run(cmd, addr)
-}
-
-// run starts a process with an admin port, and waits until the process is ready at addr.
+// run starts a process with an admin port, and waits until the process is ready at addr, or has exited.
 func (s *site) run(cmd *exec.Cmd, addr string) *program {
 	adminAddr := launch.FreeAddr(s)
-	cmd.Env = append(cmd.Env,
-		"RESCIND_ADMIN_ADDR="+adminAddr,
-		"RESCIND_ADMIN_TOKEN_FILE="+s.writeFile("admin-token", adminToken))
+	lacksAdminPort := slices.Contains(cmd.Args, "sqlguard") || slices.Contains(cmd.Args, "gossipguard")
+	if !lacksAdminPort {
+		cmd.Env = append(cmd.Env,
+			"RESCIND_ADMIN_ADDR="+adminAddr,
+			"RESCIND_ADMIN_TOKEN_FILE="+s.writeFile("admin-token", adminToken))
+	}
 	process := launch.Start(s, filepath.Base(cmd.Path), cmd)
 
-	p := &program{routes: proxyTo(addr), admin: proxyTo(adminAddr), stop: process.Stop}
-	process.Await("the program is ready", func() bool { return isSuccess(send(p.routes, "GET /readyz", "", "").Code) })
+	p := &program{
+		routes:  proxyTo(addr),
+		admin:   proxyTo(adminAddr),
+		stop:    process.Stop,
+		process: process,
+		log:     process.Log,
+	}
+	fixtures.Eventually(s, "the program is ready, or has exited", func() bool {
+		return process.HasExited() || isSuccess(send(p.routes, "GET /readyz", "", "").Code)
+	})
+	if process.HasExited() {
+		p.refusal = fmt.Sprint(process.Wait(), ": ", process.Log())
+	}
 	return p
 }
 

@@ -17,14 +17,16 @@ import (
 
 	"rescind/guard"
 	"rescind/guard/auto"
+	"rescind/guard/gossipguard"
 	"rescind/guard/sessions"
 	"rescind/guard/sqlguard"
 	"rescind/token"
 )
 
 var imports = map[string]func(context.Context, guard.Config) (*guard.Guard, error){
-	"auto":     auto.Open,
-	"sqlguard": sqlguard.Open,
+	"auto":        auto.Open,
+	"gossipguard": gossipguard.Open,
+	"sqlguard":    sqlguard.Open,
 }
 
 var (
@@ -45,7 +47,7 @@ func main() {
 }
 
 func run(ctx context.Context) (err error) {
-	cfg := guard.Config{Secret: []byte(os.Getenv("SECRET")), Lifetime: *lifetime}
+	cfg := guard.Config{Secret: []byte(os.Getenv("SECRET")), Lifetime: *lifetime, UserClaim: os.Getenv("USER_CLAIM")}
 	cfg.Issuer.Issuer = os.Getenv("ISSUER")
 	if alias := os.Getenv("ALIAS"); alias != "" {
 		cfg.Issuer.IssuerAliases = []string{alias}
