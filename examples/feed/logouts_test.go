@@ -100,10 +100,12 @@ sys.exit(f"{len(wrong)} of {len(tokens)} answers are wrong" if wrong else None)
 
 // logOutOne mints an access and a refresh token of each shape, and logs out the one with the index ended.
 func logOutOne(t *testing.T, node *cluster.Node, issuer, userClaim, jti string, ended int) (tokens []judged) {
-	secret := []byte("Zr8Kq2Vb6Nx1Ld5Tf9Hs3Wc7Jm0Gp4Ye" + issuer) // With one secret, the issuers would look renamed.
+	secret := []byte("Zr8Kq2Vb6Nx1Ld5Tf9Hs3Wc7Jm0Gp4Ye")
+	declared := map[string]string{"RESCIND_TOKENS_CHANGE_UNTIL": time.Now().Add(time.Hour).Format(time.RFC3339)}
 	g, err := guard.New(t.Context(), node, guard.Config{
 		Secret: secret, Lifetime: time.Hour, UserClaim: userClaim, Issuer: token.TrustedIssuer{Issuer: issuer},
 		Logger: slog.New(slog.DiscardHandler), AllowMissing: []string{"sub", "sid"},
+		Getenv: func(name string) string { return declared[name] }, // Each issuer is new to the list.
 	})
 	if err != nil {
 		t.Fatal(err)
