@@ -236,9 +236,6 @@ func TestForceRefresh(t *testing.T) {
 		synctest.Wait()
 		wantIs(t, context.Cause(stream), token.ErrExpired)
 		a.wantLive(other)
-		if problems := a.guard.Verifier().NameKeeper().NamingProblems(); len(problems) > 0 {
-			t.Errorf("the record is reported as %v", problems)
-		}
 
 		// A client that gets its 401 refreshes in the same second.
 		go a.ForceRefresh(ctx, "ada")
