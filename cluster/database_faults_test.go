@@ -133,6 +133,19 @@ func TestAnUnregisteredReplicaWithASuccessorIsNotCalled(t *testing.T) {
 	})
 }
 
+// The stopped replica cannot delete its registration, which outlasts the others' memory of that member.
+func TestAGoodbyeInOneOutageCountsInTheNext(t *testing.T) {
+	t.Parallel()
+	inEachOutage(t, "two outages", 2, func(w *databaseWorld, outage sqlmodel.Faults) {
+		w.setOutage(databaseSilent)
+		w.stop(w.replicas[0])
+		w.pass(12 * time.Second)
+		w.setOutage(sqlmodel.Faults{})
+		w.pass(readsAfterSilence + time.Second)
+		w.wantService(outage)
+	})
+}
+
 // A replica that wakes late excuses nobody, so it must remember the goodbyes from before its freeze.
 func TestAReplicaThatStoppedBeforeAFreezeIsNotCalled(t *testing.T) {
 	t.Parallel()

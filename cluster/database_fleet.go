@@ -22,7 +22,8 @@ type fleetReplica struct {
 
 	mu sync.Mutex // mu guards left.
 
-	// left holds the replicas that have said that they stop. The listing of a large fleet shows that much later.
+	// left holds the replicas that have said that they stop. The listing of a large fleet shows that much later. So does
+	// any listing if the replica could not delete its registration, and the members forget that replica sooner.
 	left map[gossip.Origin]bool
 }
 
@@ -49,17 +50,18 @@ func (d *databaseBackend) soleTransport(out gossip.Outgoing) delivery.Transport 
 	return nil
 }
 
-// observe learns from a received message who has joined or left a large fleet.
+// observe learns from a received message who has joined a large fleet, and who has left any fleet.
 func (f *fleetReplica) observe(m gossip.Message) {
-	if !f.IsLarge() {
+	_, isLeave := m.Body.(*gossip.Leave)
+	if !isLeave && !f.IsLarge() {
 		return
 	}
-	if !f.IsRegistered(uint64(m.From)) {
+
+	isRegistered := f.IsRegistered(uint64(m.From))
+	if f.IsLarge() && (isLeave || !isRegistered) { // Logouts allow for a replica's clock for as long as it is listed.
 		f.Recheck(uint64(m.From))
-		return
 	}
-	if _, isLeave := m.Body.(*gossip.Leave); isLeave {
-		f.Recheck(uint64(m.From)) // Logouts allow for that replica's clock for as long as it is listed.
+	if isLeave && isRegistered {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		maps.DeleteFunc(f.left, func(o gossip.Origin, _ bool) bool { return !f.IsRegistered(uint64(o)) })
@@ -76,7 +78,7 @@ func (f *fleetReplica) running() []sqllog.Peer {
 	})
 }
 
-// stopped returns the registered replicas of a large fleet that have said that they stop.
+// stopped returns the registered replicas that have said that they stop.
 func (f *fleetReplica) stopped() []gossip.Origin {
 	f.mu.Lock()
 	defer f.mu.Unlock()
