@@ -38,6 +38,7 @@ var methodTests = map[string]func(*testing.T, pair){
 	"LogoutEverywhere": userLogoutTest(logOutEverywhere),
 	"Suspend":          testSuspend,
 	"Reinstate":        testReinstate,
+	"CheckUser":        testCheckUser,
 	"CheckRefresh":     testCheckRefresh,
 	"Rotate":           testRotate,
 	"UseOnce":          testUseOnce,
@@ -245,6 +246,15 @@ func testSuspend(t *testing.T, p pair) {
 
 	p.expect(t, checkByMethod, c, token.ErrRevoked)
 	p.expect(t, checkByMethod, logIn(t, c.User, 0), token.ErrRevoked)
+}
+
+func testCheckUser(t *testing.T, p pair) {
+	checkUser := func(_ context.Context, g *guard.Guard, c guard.Claims) error { return g.CheckUser(c.User) }
+	c := logIn(t, rand.Text(), time.Minute)
+	p.expect(t, checkUser, c, nil)
+
+	p.at.succeed(t, suspend, c)
+	p.expect(t, checkUser, c, token.ErrSuspended)
 }
 
 func testReinstate(t *testing.T, p pair) {

@@ -3,9 +3,8 @@ package main
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
-
-	"github.com/rs/cors"
 )
 
 // frontEnds lists the origins of the application's pages that are served elsewhere, such as https://app.example. It is
@@ -29,13 +28,24 @@ func (f frontEnds) protection() (*http.CrossOriginProtection, error) {
 
 // share lets the front ends call next with the cookie and any header, and read the answers.
 func (f frontEnds) share(next http.Handler) http.Handler {
-	if len(f) == 0 {
-		return next // To package cors, an empty list means every origin.
-	}
-	return cors.New(cors.Options{
-		AllowedOrigins:   f,
-		AllowedMethods:   []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete},
-		AllowedHeaders:   []string{"*"},
-		AllowCredentials: true,
-	}).Handler(next)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h := w.Header()
+		h.Add("Vary", "Origin")
+		origin := r.Header.Get("Origin")
+		if !slices.Contains(f, origin) {
+			next.ServeHTTP(w, r)
+			return
+		}
+
+		h.Set("Access-Control-Allow-Origin", origin)
+		h.Set("Access-Control-Allow-Credentials", "true")
+		if isPreflight := r.Method == http.MethodOptions; !isPreflight {
+			next.ServeHTTP(w, r)
+			return
+		}
+
+		h.Set("Access-Control-Allow-Methods", "GET, POST, PUT, DELETE")
+		h.Set("Access-Control-Allow-Headers", r.Header.Get("Access-Control-Request-Headers"))
+		w.WriteHeader(http.StatusNoContent)
+	})
 }

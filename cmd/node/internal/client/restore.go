@@ -81,7 +81,8 @@ func (c *apiClient) restore(ctx context.Context, e Env, path string, retired boo
 		source = " from a follower's backup"
 	}
 	_, err = fmt.Fprintf(e.Stdout, "restored %s of %s%s; skipped %d expired\n",
-		telemetry.Plural(done.Records-done.Lapsed, "record"), done.Taken.Format(time.RFC3339), source, done.Lapsed)
+		telemetry.Plural(done.Records-done.Lapsed, "record"), done.Taken.Format(time.RFC3339),
+		source, done.Lapsed)
 	return err
 }
 
