@@ -38,7 +38,7 @@ func TestWycheproofHS256(t *testing.T) {
 		key, at := must(b64.DecodeString(group.Private.K)), unused(1)[0]
 		serve(t, at, `
 store: {empty-until: %q} # The tokens have no iat.
-tokens: {issuers: [{issuer: wycheproof, algorithms: [HS256], hs256-secret-file: %q}]}
+tokens: {issuers: [{issuer: wycheproof, algorithms: [HS256], hs256-secret-file: %q, allow-missing: [iat]}]}
 `, fixtures.EmptyUntilText(), file(t, "%s", key))
 		want := func(raw string, status int) {
 			checked := call("GET", at.String()+"/v1/check", "Bearer "+raw, "")
