@@ -11,8 +11,8 @@ const (
 	OneTimeStoreIssuer    = "rescind.invalid/one-time"     // facts about the store of strict one-time tokens
 )
 
-// InternalIssuers returns all of those names. A verifier warns of records under any other name that it does not trust,
-// so a new name must be listed here.
+// InternalIssuers returns all of those names. Records under any other name count as revocations, so a new name must be
+// listed here.
 func InternalIssuers() []string {
 	return []string{
 		AccountEventsIssuer, ClientAssertionIssuer, IdempotencyKeyIssuer, RetiredKeyIssuer, EventStreamIssuer,

@@ -7,6 +7,3 @@ import "rescind"
 func Beside(issuer, kind string) string {
 	return "urn:rescind:" + kind + ":" + Derived(issuer)[len(rescind.DerivedIDPrefix):]
 }
-
-// MarkerID returns the ID of the record that shows that a setting had this value.
-func MarkerID(value string) string { return Derived("setting\x00" + value) }
