@@ -3,7 +3,6 @@ package guard_test
 // These tests run real members on a model of the database. Package e2e/bans uses real databases and processes.
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -35,7 +34,7 @@ type program struct {
 	*guard.Guard
 	t      *testing.T
 	client *sqlmodel.Client
-	log    *bytes.Buffer
+	log    *sharedLog
 }
 
 func withSharedList(t *testing.T, test func(sharedList)) {
@@ -65,7 +64,7 @@ func declared(cfg guard.Config) guard.Config {
 }
 
 func (l sharedList) try(cfg guard.Config) (program, error) {
-	p := program{t: l.T, client: l.database.Connect(l), log: new(bytes.Buffer)}
+	p := program{t: l.T, client: l.database.Connect(l), log: new(sharedLog)}
 	if cfg.Secret == nil {
 		cfg.Secret = secret
 	}
@@ -174,8 +173,8 @@ func TestAClaimMayBeAddedButNotChanged(t *testing.T) {
 		old.want("shop", "ada", nil)
 		old.ban("joe")
 		time.Sleep(2 * time.Minute)
-		if got := strings.Count(old.log.String(), "would not start again"); got != 1 {
-			l.Errorf("the replica that no longer fits has logged: %s", old.log)
+		if log := old.log.take(); strings.Count(log, "would not start again") != 1 {
+			l.Errorf("the replica that no longer fits has logged: %s", log)
 		}
 
 		l.wantRefusal(shop, "guard.Config.UserClaim")
@@ -240,8 +239,8 @@ func TestTheLaterOfTwoNewNamesGets503(t *testing.T) {
 		blog.want("blog", "ada", token.ErrNotReady)
 		want(l.T, call(blog.Ready, "/", ""), 503, "")
 		want(l.T, call(blog.Logout, "/", tokenOf("blog", "ada")), 503, "")
-		if !strings.Contains(blog.log.String(), `the name \"shop\"`) {
-			l.Errorf("the log has: %s", blog.log)
+		if log := blog.log.take(); !strings.Contains(log, `the name \"shop\"`) {
+			l.Errorf("the log has: %s", log)
 		}
 		l.wantRefusal(namedAs("blog"), `"blog" is new`)
 	})
@@ -305,8 +304,8 @@ func TestAScriptWithOnlyTheSecretAdoptsTheName(t *testing.T) {
 		_, hasCopy := script.Node().(interface {
 			SuspendedUntil(issuer, subject string) (time.Time, bool)
 		}).SuspendedUntil(guard.DefaultIssuer, "eve")
-		if hasCopy || script.log.Len() > 0 {
-			l.Errorf("the ban has a copy: %v; the script has logged: %s", hasCopy, script.log)
+		if log := script.log.take(); hasCopy || log != "" {
+			l.Errorf("the ban has a copy: %v; the script has logged: %s", hasCopy, log)
 		}
 		l.wantRefusal(withSecondSecret(guard.Config{}), `"app" is new`)
 	})
@@ -321,8 +320,8 @@ func TestAScriptWithoutTheAPIsClaimOnlyBans(t *testing.T) {
 					script := l.start(guard.Config{})
 					script.ban(user)
 					api.want(name, user, token.ErrSuspended)
-					if script.log.Len() > 0 {
-						l.Errorf("the script has logged: %s", script.log)
+					if log := script.log.take(); log != "" {
+						l.Errorf("the script has logged: %s", log)
 					}
 					script.Close()
 				}
