@@ -30,3 +30,9 @@ func TestMissingClaimsUnderEachKindOfParent(t *testing.T) {
 		}
 	}
 }
+
+func TestAScriptRecordsNoAllowance(t *testing.T) {
+	if text := Texts(issuer{Issuer: "app"})["app"]; text != "{}" {
+		t.Errorf("a program that judges no claims records %s", text)
+	}
+}
