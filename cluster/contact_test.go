@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/replica"
 	"rescind/internal/testing/sqlmodel"
 )
@@ -147,14 +147,14 @@ func TestANodeThatCannotReadJetStreamRefusesChecks(t *testing.T) {
 		r := newLogRig(t, 2, func(*Config) {})
 		r.kill(1)
 		n := r.nodes[0]
-		wantThroughout(t, rules.MaxStalenessOnJetStream, rescind.Valid, n)
+		wantThroughout(t, defaults.MaxStalenessOnJetStream, rescind.Valid, n)
 
 		r.nats.Shutdown()
 		wantThroughout(t, pastTheLimit+2*time.Second, rescind.Valid, n)
 		if told := n.feed.heartbeat(); !told.Known || told.Bound-told.Excused > replica.DefaultMaxStaleness {
 			t.Errorf("the node answers checks, but its followers would not: %+v", told)
 		}
-		time.Sleep(rules.MaxStalenessOnJetStream - pastTheLimit - 2*time.Second)
+		time.Sleep(defaults.MaxStalenessOnJetStream - pastTheLimit - 2*time.Second)
 		wantRefusing(t, n, "cannot read the stream")
 		if told := n.feed.heartbeat(); told.Bound-told.Excused <= replica.DefaultMaxStaleness {
 			t.Errorf("the node refuses checks, but its followers would not: %+v", told)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -44,10 +44,10 @@ func TestReplicasWarnOfTheLimit(t *testing.T) {
 		return &view{at: time.Second, members: slices.Repeat([]gossip.Member{{Alive: true}}, replicas-1)}
 	}
 
-	p.warnIfNearlyFull(among(51), rules.DefaultMaxMembers)
+	p.warnIfNearlyFull(among(51), defaults.MaxMembers)
 	wantWarnings("among 51", 0)
-	p.warnIfNearlyFull(among(52), rules.DefaultMaxMembers)
-	p.warnIfNearlyFull(among(53), rules.DefaultMaxMembers)
+	p.warnIfNearlyFull(among(52), defaults.MaxMembers)
+	p.warnIfNearlyFull(among(53), defaults.MaxMembers)
 	wantWarnings("among 52 and 53", 1)
 	if err := p.withoutList(time.Second, Reason{Kind: ReasonNoRoom}, false); err != nil {
 		t.Errorf("the first refusal ends the start: %v", err)

@@ -10,8 +10,8 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/base/rules"
 	"rescind/internal/base/telemetry"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 )
 
@@ -150,7 +150,7 @@ func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 		return err
 	}
 	kind := localWrite
-	if rules.IsUrgentUse(ctx) {
+	if nodeapi.IsUrgentUse(ctx) {
 		kind = urgentUseWrite
 	}
 	err := o.writer.persist(ctx, p.start, p.record, kind)

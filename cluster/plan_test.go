@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/base/rules"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 )
 
@@ -128,17 +128,17 @@ func TestEachPartyHasOneWait(t *testing.T) {
 
 func TestTheKindOfARevocation(t *testing.T) {
 	for name, c := range map[string]struct {
-		purpose rules.Purpose
+		purpose nodeapi.Purpose
 		record  rescind.Record
 		want    writeKind
 	}{
 		"a revocation":         {want: logoutWrite},
-		"an imported one":      {purpose: rules.ForImport, want: importWrite},
-		"a refresh":            {purpose: rules.ForRefresh, want: refreshWrite},
+		"an imported one":      {purpose: nodeapi.ForImport, want: importWrite},
+		"a refresh":            {purpose: nodeapi.ForRefresh, want: refreshWrite},
 		"an unknown purpose":   {purpose: 200, want: logoutWrite},
-		"a rotation":           {purpose: rules.ForRotation, want: refreshWrite},
+		"a rotation":           {purpose: nodeapi.ForRotation, want: refreshWrite},
 		"a forwarded counter":  {record: counterRecord(1), want: refreshWrite},
-		"an exhausted counter": {purpose: rules.ForRefresh, record: counterRecord(rescind.MaxCounter), want: logoutWrite},
+		"an exhausted counter": {purpose: nodeapi.ForRefresh, record: counterRecord(rescind.MaxCounter), want: logoutWrite},
 	} {
 		if got := kindOfRevocation(c.purpose, c.record); got != c.want {
 			t.Errorf("%s has the kind %d, want %d", name, got, c.want)

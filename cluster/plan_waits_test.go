@@ -10,8 +10,8 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/gossip"
-	"rescind/internal/base/rules"
 	"rescind/internal/protocol/lease"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/sqlmodel"
 )
@@ -48,7 +48,7 @@ func TestHowLongAWriteWaitsWithADatabase(t *testing.T) {
 	for name, c := range map[string]struct {
 		fleet    func(*databaseRig)
 		ack      rescind.Ack
-		purpose  rules.Purpose
+		purpose  nodeapi.Purpose
 		deadline time.Duration
 
 		want       time.Duration
@@ -63,8 +63,8 @@ func TestHowLongAWriteWaitsWithADatabase(t *testing.T) {
 		"a level that is met":    {fleet: oneIsCutOff, ack: 1, want: sqllog.FreshFor, isEnforced: true},
 		"an impatient caller":    {fleet: oneIsCutOff, deadline: roundTrips, want: sqllog.FreshFor, isEnforced: true},
 		"ack=local":              {fleet: oneIsCutOff, ack: rescind.AckLocal},
-		"an import":              {fleet: oneIsCutOff, purpose: rules.ForImport},
-		"the write of a refresh": {fleet: oneIsCutOff, purpose: rules.ForRefresh},
+		"an import":              {fleet: oneIsCutOff, purpose: nodeapi.ForImport},
+		"the write of a refresh": {fleet: oneIsCutOff, purpose: nodeapi.ForRefresh},
 		"a level that is not met": {
 			fleet: oneIsCutOff, ack: rescind.AckAll,
 			want: sqllog.FreshFor + gossip.UrgentFor + ackTimeout, wantErr: rescind.ErrUnconfirmed, isEnforced: true,

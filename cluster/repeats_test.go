@@ -13,7 +13,6 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/base/rules"
 	"rescind/internal/logout"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/storage/sqllog"
@@ -41,11 +40,11 @@ func TestARepeatWaitsUnlessAnEarlierCallHasWaitedForAsMuch(t *testing.T) {
 			return revoke(r.t.Context(), r.nodes[0], rev, rescind.AckLocal)
 		},
 		"an import": func(r *databaseRig, rev rescind.Revocation) error {
-			rev.Purpose = rules.ForImport
+			rev.Purpose = nodeapi.ForImport
 			return revoke(r.t.Context(), r.nodes[0], rev, rescind.AckAll)
 		},
 		"a refresh": func(r *databaseRig, rev rescind.Revocation) error {
-			rev.Purpose = rules.ForRefresh
+			rev.Purpose = nodeapi.ForRefresh
 			return revoke(r.t.Context(), r.nodes[0], rev, rescind.AckDefault)
 		},
 		"a follower's outbox": func(r *databaseRig, rev rescind.Revocation) error {
@@ -67,7 +66,7 @@ func TestARepeatWaitsUnlessAnEarlierCallHasWaitedForAsMuch(t *testing.T) {
 			return nil
 		},
 		"as many writes as a record gets": func(r *databaseRig, rev rescind.Revocation) error {
-			rev.Purpose = rules.ForImport
+			rev.Purpose = nodeapi.ForImport
 			for range maxWrites {
 				ctx, cancel := context.WithTimeout(r.t.Context(), roundTrips)
 				defer cancel()

@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/network/delivery"
 	"rescind/internal/testing/fixtures"
 )
@@ -198,7 +198,7 @@ func TestSearchExpectsAHeartbeatOnlyJustAfterAnAnswer(t *testing.T) {
 func TestNewStoreWaitsForANodeThatAnswers(t *testing.T) {
 	eachStore(t, func(t *testing.T, member func(string, ...string) Config) {
 		endpoint := delivery.Endpoint{
-			Cluster: rules.DefaultCluster, Name: "mute", Node: 1, Handler: func(string, []byte) {}, OnChange: func() {},
+			Cluster: defaults.Cluster, Name: "mute", Node: 1, Handler: func(string, []byte) {}, OnChange: func() {},
 		}
 		mute := must(openVirtualGossip(endpoint, delivery.MemberlistOptions{}))
 		defer mute.Close(t.Context())

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"rescind/gossip"
-	"rescind/internal/base/rules"
 	"rescind/internal/network/delivery"
 )
 
@@ -28,8 +27,8 @@ func (l *loop) gossipSuffices(out gossip.Outgoing) bool {
 		return b.Slowdown > 0 && b.InMemory
 	case *gossip.Batch:
 		members := l.state.members()
-		return l.hasExpedited && len(members) <= rules.MaxResentMembers &&
-			b.Last() <= l.writer.acks.HeldByAll(members)+rules.MaxResent
+		return l.hasExpedited && len(members) <= gossip.MaxResentMembers &&
+			b.Last() <= l.writer.acks.HeldByAll(members)+gossip.MaxResent
 	}
 	return false
 }

@@ -8,7 +8,6 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/base/rules"
 	"rescind/internal/base/telemetry"
 )
 
@@ -125,7 +124,7 @@ func TestABacklogUsesBothTransports(t *testing.T) {
 	l.writer.acks.Enter(&ackWaiter{start: time.Now()}, 100)
 	l.writer.acks.Acked(gossip.PeerAck{Origin: 1, Seq: 60}, telemetry.NewHistogram(ackWindowBounds))
 	l.writer.acks.Acked(gossip.PeerAck{Origin: 2, Seq: 50}, telemetry.NewHistogram(ackWindowBounds))
-	for seq, want := range map[uint64]bool{50 + rules.MaxResent: true, 51 + rules.MaxResent: false} {
+	for seq, want := range map[uint64]bool{50 + gossip.MaxResent: true, 51 + gossip.MaxResent: false} {
 		batch := &gossip.Batch{First: seq, Records: make([]rescind.Record, 1)}
 		if got := l.gossipSuffices(gossip.Outgoing{Message: gossip.Message{Body: batch}}); got != want {
 			t.Errorf("record %d leaves out NATS: %t, want %t", seq, got, want)

@@ -4,8 +4,11 @@ import (
 	"time"
 
 	"rescind/gossip/internal/wire"
-	"rescind/internal/base/rules"
 )
+
+// A node repeats at most MaxResent urgent records at a time. That many fit into one datagram together with the MACs of
+// MaxResentMembers peers.
+const MaxResent, MaxResentMembers = 16, 64
 
 const (
 	// resendAfter is how long a peer may take to acknowledge an urgent record before the record is sent again.
@@ -93,8 +96,8 @@ func (r *resender) survey(now time.Duration) (lacking []Origin, holder Origin, h
 // holder, because the path to it works.
 func (r *resender) resend(heldByAll uint64, lacking []Origin, holder Origin) {
 	c := r.core
-	first := r.dueTo - min(r.dueTo-heldByAll, rules.MaxResent) + 1
-	last := min(r.urgentTo, first+rules.MaxResent-1)
+	first := r.dueTo - min(r.dueTo-heldByAll, MaxResent) + 1
+	last := min(r.urgentTo, first+MaxResent-1)
 	records, _ := c.own.slice(first, last)
 	b := &Batch{First: first, Head: last, Records: records}
 	if len(records) == 0 {

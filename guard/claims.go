@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/base/rules"
 	"rescind/internal/base/secret"
 	"rescind/internal/logout"
 	"rescind/internal/protocol/nodeapi"
@@ -66,7 +65,7 @@ func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
 		step := t.ByHolder(t.This())
 		return g.logouts.Charge(step.User, step.Revocation, step.Before...)
 	}
-	err := g.vouch(c).Consume(rules.AsUrgentUse(ctx), strictIfOn{node: node}, rescind.Strict, charge)
+	err := g.vouch(c).Consume(nodeapi.AsUrgentUse(ctx), strictIfOn{node: node}, rescind.Strict, charge)
 	return advise(err)
 }
 

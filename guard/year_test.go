@@ -14,7 +14,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/guard"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/network/admission"
 	"rescind/token"
 )
@@ -60,7 +60,7 @@ func TestAYearOfRefreshes(t *testing.T) {
 		}
 		f = fleet{devices: 1000, month: 30 * 24 * time.Hour, runs: time.Duration(*yearDays) * 24 * time.Hour}
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(128 << 20)) // The guard fits its caches to that limit.
-		f.maxRecords = admission.ProcessMemoryLimit().Records(rules.DefaultMaxRevocations)
+		f.maxRecords = admission.ProcessMemoryLimit().Records(defaults.MaxRevocations)
 	}
 	log := captureLog(t)
 	synctest.Test(t, func(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 	"rescind/internal/storage/sessionstore"
@@ -119,7 +119,7 @@ func (n *Node) KnowsTime() bool { return n.lone.KnowsTime() }
 func (*Node) ClocksAhead() time.Duration { return 0 }
 
 // FreeCapacity returns the default capacity of a real node, because this node never fills up.
-func (*Node) FreeCapacity() int { return rules.DefaultMaxRevocations }
+func (*Node) FreeCapacity() int { return defaults.MaxRevocations }
 
 // RecentPause reports that the process was not frozen.
 func (*Node) RecentPause() (began, ended time.Duration, ok bool) { return 0, 0, false }

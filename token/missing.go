@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/problem"
-	"rescind/internal/base/rules"
 )
 
 // need is a reason to refuse a token that a setting would cure.
@@ -73,7 +73,7 @@ func (signed *signedToken) missingClaims() (needs []*need) {
 	if isAccess && !signed.hasIat && requires("iat") {
 		needs = append(needs, needIat)
 	}
-	if isRefresh && !signed.hasIat && requires(rules.RefreshIat) {
+	if isRefresh && !signed.hasIat && requires(defaults.RefreshIat) {
 		needs = append(needs, needRefreshIat)
 	}
 	if isRefresh && signed.Token.Session == "" && requires("sid") {

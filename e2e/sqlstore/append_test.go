@@ -15,7 +15,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/internal/base/retry"
-	"rescind/internal/base/rules"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqllog"
 	"rescind/internal/testing/fixtures"
@@ -43,7 +43,7 @@ func competeForLog(t *testing.T, replicas ...replica) (stop func() []string) {
 		clients.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: "app", ID: fmt.Sprint(i, "-", n)}
-				row := rescind.Revocation{Key: key, Purpose: rules.ForImport}
+				row := rescind.Revocation{Key: key, Purpose: nodeapi.ForImport}
 				if _, err := r.Revoke(ctx, row, rescind.AckDefault); err == nil {
 					ids[i] = append(ids[i], key.ID)
 				}

@@ -12,7 +12,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/protocol/lease"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
@@ -31,7 +31,7 @@ func openParent(t *testing.T, d *sqltest.Database, name string) (p parent) {
 	p.replica = open(t, d, func(c *cluster.Config) {
 		c.Name = name
 		c.Followers = &cluster.Followers{Listen: "127.0.0.1:0"}
-		p.key = stream.DeriveKeys(c.Key, rules.DefaultCluster).FollowerText()
+		p.key = stream.DeriveKeys(c.Key, defaults.Cluster).FollowerText()
 	})
 	return p
 }

@@ -12,8 +12,9 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/follow/stream"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/protocol/keys"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )
@@ -23,7 +24,7 @@ func openParentWithStoredKey(t *testing.T, d *sqltest.Database) (p parent) {
 	a := gossiping.with("RESCIND_FOLLOW_LISTEN=127.0.0.1:0").start(t, d)
 	p.replica = replica{Node: a.Node().(*cluster.Node), log: a.log}
 	key, _ := keys.Decode(admin(t, d, storedKey))
-	p.key = stream.DeriveKeys(key, rules.DefaultCluster).FollowerText()
+	p.key = stream.DeriveKeys(key, defaults.Cluster).FollowerText()
 	return p
 }
 
@@ -116,7 +117,7 @@ func TestFollowersNeedTheKeyOfARestoredList(t *testing.T) {
 // tryImport is tryRevoke for a row of an import, which does not wait for the other replicas.
 func (r replica) tryImport(ctx context.Context, id string) (rescind.Receipt, error) {
 	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: "app", ID: id}
-	return r.Revoke(ctx, rescind.Revocation{Key: key, Purpose: rules.ForImport}, rescind.AckDefault)
+	return r.Revoke(ctx, rescind.Revocation{Key: key, Purpose: nodeapi.ForImport}, rescind.AckDefault)
 }
 
 // keepLoggingOut writes to the log as fast as it can, until the result is called.

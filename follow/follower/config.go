@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/follow/stream"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/secret"
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/protocol/keys"
@@ -131,7 +131,7 @@ func (c Config) withDefaults() (Config, stream.Keys, error) {
 			return fail(fmt.Errorf("without Config.Key only loopback addresses are allowed, and %s is not one; 'rescind keys "+
 				"follower' derives a key from the cluster key", remote))
 		}
-		return c, stream.DeriveKeys(keys.Secret(nil), rules.DefaultCluster), nil
+		return c, stream.DeriveKeys(keys.Secret(nil), defaults.Cluster), nil
 	}
 	k, err := stream.ParseKeys(c.Key)
 	if err != nil {

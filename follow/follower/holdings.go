@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"rescind"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 )
 
 // MayHold implements nodeapi.Holder.
@@ -13,7 +13,7 @@ func (n *Node) MayHold(issuer string) func() bool { return n.replica.MayHold(iss
 
 // FreeCapacity estimates how many more revocations the cluster accepts, from the limit that the parent has stated.
 func (n *Node) FreeCapacity() int {
-	limit := cmp.Or(n.linkState.Load().cluster.MaxRevocations, rules.DefaultMaxRevocations)
+	limit := cmp.Or(n.linkState.Load().cluster.MaxRevocations, defaults.MaxRevocations)
 	return max(int(min(limit, math.MaxInt))-n.set.Len(), 0) // #nosec G115 -- bounded
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/base/rules"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 )
@@ -61,7 +60,7 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 			return rescind.Receipt{}, err
 		}
 	}
-	if rev.Purpose == rules.ForRotation && !n.replica.AdmitsRotation(record, n.FreeCapacity()) {
+	if rev.Purpose == nodeapi.ForRotation && !n.replica.AdmitsRotation(record, n.FreeCapacity()) {
 		return rescind.Receipt{}, replica.ErrRotationShare
 	}
 	w := &follow.Write{Record: record, Administrator: rescind.ByAdministrator(ctx), Ack: n.replica.Ack(ack)}

@@ -19,7 +19,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/secret"
 	"rescind/internal/base/telemetry"
 	"rescind/internal/network/admission"
@@ -67,9 +67,9 @@ func (l Limits) Resolved() (Limits, error) {
 		return l, errors.New("follower limits must not be negative; 0 means the default")
 	}
 	l.LogoutsOnly = l.LogoutsOnly || !l.AllowAll
-	l.Max = cmp.Or(l.Max, rules.DefaultFollowers)
+	l.Max = cmp.Or(l.Max, defaults.Followers)
 	l.Snapshots = cmp.Or(l.Snapshots, runtime.GOMAXPROCS(0))
-	l.MaxAge = cmp.Or(l.MaxAge, rules.DefaultFollowerAge)
+	l.MaxAge = cmp.Or(l.MaxAge, defaults.FollowerAge)
 	l.MaxAge = min(max(l.MaxAge, time.Millisecond), rescind.MaxLifetimeLimit) // A session may last a third longer.
 	return l, nil
 }

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/problem"
-	"rescind/internal/base/rules"
 	"rescind/internal/base/userfile"
 )
 
@@ -22,7 +22,7 @@ import (
 // that of Simple JWT.
 var refreshTokenNames = []string{"refresh_token", "refreshToken", "refresh"}
 
-// ErrBodyTooLarge is the error of RefreshTokenOf for a body of more than rules.MaxBody bytes.
+// ErrBodyTooLarge is the error of RefreshTokenOf for a body of more than defaults.MaxBody bytes.
 var ErrBodyTooLarge = errors.New("the body is too large")
 
 // refreshTokenOf is RefreshTokenOf with the errors of a logout.
@@ -71,7 +71,7 @@ func bodyFields(r *http.Request, seen io.Writer) (url.Values, error) {
 	if r.Body == nil || r.Body == http.NoBody || len(r.PostForm) > 0 {
 		return nil, nil
 	}
-	body, err := io.ReadAll(io.TeeReader(io.LimitReader(r.Body, rules.MaxBody+1), seen))
+	body, err := io.ReadAll(io.TeeReader(io.LimitReader(r.Body, defaults.MaxBody+1), seen))
 	mediaType, params, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	text := bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
 	switch encoding := r.Header.Get("Content-Encoding"); {
@@ -79,14 +79,14 @@ func bodyFields(r *http.Request, seen io.Writer) (url.Values, error) {
 		return nil, nil
 	case err != nil:
 		return nil, errors.New("the body could not be read completely")
-	case len(body) > rules.MaxBody:
+	case len(body) > defaults.MaxBody:
 		return nil, ErrBodyTooLarge
 	case len(body) > 0 && encoding != "" && encoding != "identity":
 		return nil, errors.New("compressed bodies are not supported; omit Content-Encoding")
 	case !bytes.Contains(body, []byte("refresh")):
 		return nil, nil
 	case mediaType == "multipart/form-data":
-		form, err := multipart.NewReader(bytes.NewReader(body), params["boundary"]).ReadForm(rules.MaxBody)
+		form, err := multipart.NewReader(bytes.NewReader(body), params["boundary"]).ReadForm(defaults.MaxBody)
 		if err != nil {
 			return nil, errors.New("the body is not a valid multipart form")
 		}

@@ -12,7 +12,6 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
 	"rescind/cluster"
-	"rescind/internal/base/rules"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/tokens/rotation"
@@ -99,7 +98,7 @@ func refresh(ctx context.Context, node *cluster.Node, session int, at time.Time)
 	if plan.Retire == nil {
 		return errors.New("a new refresh token counts as used")
 	}
-	rotator := nodeapi.WithPurpose(node, rules.ForRotation)
+	rotator := nodeapi.WithPurpose(node, nodeapi.ForRotation)
 	if err := nodeapi.StoreBefore(ctx, rotator, plan.Before); err != nil {
 		return err
 	}

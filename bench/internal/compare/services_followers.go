@@ -14,7 +14,7 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/cluster"
 	"rescind/follow/follower"
-	"rescind/internal/base/rules"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/testing/netfault"
 )
 
@@ -131,7 +131,7 @@ func (t *followerTrial) watch(ctx context.Context) (bytes, queries float64) {
 
 // measureReconnect grows the list, and then replaces the parent by one that has just started.
 func (t *followerTrial) measureReconnect(ctx context.Context, f *fixture.Fixture, key string, records int) error {
-	if err := t.revoke(ctx, rules.ForImport, max(records-t.revoked, 0)); err != nil {
+	if err := t.revoke(ctx, nodeapi.ForImport, max(records-t.revoked, 0)); err != nil {
 		return err
 	}
 	measure.Sleep(ctx, time.Second) // The follower gets a lease that names the import's last row.
@@ -140,7 +140,7 @@ func (t *followerTrial) measureReconnect(ctx context.Context, f *fixture.Fixture
 	}
 
 	t.link.Break()
-	if err := t.revoke(ctx, rules.ForLogout, missedLogouts); err != nil {
+	if err := t.revoke(ctx, nodeapi.ForLogout, missedLogouts); err != nil {
 		return err
 	}
 	if err := t.parent.Close(); err != nil {
@@ -165,7 +165,7 @@ func (t *followerTrial) measureReconnect(ctx context.Context, f *fixture.Fixture
 	return nil
 }
 
-func (t *followerTrial) revoke(ctx context.Context, purpose rules.Purpose, count int) error {
+func (t *followerTrial) revoke(ctx context.Context, purpose nodeapi.Purpose, count int) error {
 	first := t.revoked
 	t.revoked += count
 	return measure.Parallel(ctx, 1024, count, func(i int) error {

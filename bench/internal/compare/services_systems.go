@@ -18,7 +18,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/guard"
 	"rescind/guard/followguard"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/wiring/config"
 )
 
@@ -96,7 +96,7 @@ func followerKey(db *database) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return stream.DeriveKeys(key, rules.DefaultCluster).FollowerText(), nil
+	return stream.DeriveKeys(key, defaults.Cluster).FollowerText(), nil
 }
 
 // openFollowGuard calls followguard.Open with the given variables. The guard closes with f.

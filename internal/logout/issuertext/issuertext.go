@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/token"
 )
 
@@ -45,7 +45,7 @@ type claims struct {
 	PublishedLists []string `json:"published_lists,omitempty"`
 
 	// NeedsClaims says that the node refuses tokens without sub, iat or sid, and NeedsRefreshIat says the same of
-	// rules.RefreshIat. AllowMissing lists the exceptions. The text lists what the node allows and not what it refuses,
+	// defaults.RefreshIat. AllowMissing lists the exceptions. The text lists what the node allows and not what it refuses,
 	// because a script that omits a setting leaves the recorded value in place.
 	//
 	// Give a further claim a member of its own too. Otherwise the texts of earlier releases would all require it.
@@ -114,7 +114,7 @@ func allowedClaims(i token.TrustedIssuer) []string {
 	if i.RefuseMissing == nil {
 		return nil
 	}
-	return without(rules.Allowance{}.Needed(), i.RefuseMissing)
+	return without(defaults.Allowance{}.Needed(), i.RefuseMissing)
 }
 
 // neededClaims undoes allowedClaims.
@@ -124,7 +124,7 @@ func (c claims) neededClaims() []string {
 	}
 	needed := []string{"sub", "iat", "sid"}
 	if c.NeedsRefreshIat {
-		needed = append(needed, rules.RefreshIat)
+		needed = append(needed, defaults.RefreshIat)
 	}
 	return without(needed, c.AllowMissing)
 }

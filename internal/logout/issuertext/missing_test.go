@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 )
 
 func TestMissingClaimsUnderEachKindOfParent(t *testing.T) {
-	all := rules.Allowance{}.Needed()
+	all := defaults.Allowance{}.Needed()
 	needing := func(claims ...string) string {
 		return Texts(issuer{Issuer: "app", RefuseMissing: append([]string{}, claims...)})["app"]
 	}

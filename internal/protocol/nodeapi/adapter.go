@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/protocol/recordfmt"
 )
 
@@ -192,7 +192,7 @@ func (a *Adapter) SuspendedUntil(issuer, subject string) (until time.Time, ok bo
 
 func (a *Adapter) FreeCapacity() int {
 	if a.capacity == nil {
-		return rules.DefaultMaxRevocations
+		return defaults.MaxRevocations
 	}
 	return a.capacity.FreeCapacity()
 }

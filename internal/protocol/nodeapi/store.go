@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"rescind"
-	"rescind/internal/base/rules"
 )
 
 // Revoker holds revocations. *cluster.Node and *follower.Node implement it.
@@ -69,13 +68,13 @@ const WasNotSuspended = "The subject was not suspended, as far as this node know
 const MaxVersions = 8
 
 // WithPurpose returns a Revoker that sets the given purpose on each revocation, and then passes it to n.
-func WithPurpose(n Revoker, purpose rules.Purpose) Revoker {
+func WithPurpose(n Revoker, purpose Purpose) Revoker {
 	return withPurpose{node: n, purpose: purpose}
 }
 
 type withPurpose struct {
 	node    Revoker
-	purpose rules.Purpose
+	purpose Purpose
 }
 
 func (w withPurpose) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {

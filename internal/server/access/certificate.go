@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 )
 
 // Certificates configures which TLS client certificates grant administrator access.
@@ -47,7 +47,7 @@ func newCertificates(c *Certificates) (*certificates, error) {
 		return nil, errors.New("httpapi: Config.AdminCertificates needs Roots, and the Names of the administrators")
 	}
 	for _, name := range c.Names {
-		if !rules.ValidCertificateName(name) {
+		if !defaults.ValidCertificateName(name) {
 			return nil, fmt.Errorf(
 				"httpapi: %.80q is not a certificate name; use uri:, dns: or cn: followed by a name", name)
 		}

@@ -78,7 +78,7 @@ type Settings struct {
 	CertificateHeader string
 
 	// Claims selects further claims to forward. It maps an issuer and a claim's path to a header name, which must
-	// satisfy [rescind/internal/base/rules.ValidHeader].
+	// satisfy [rescind/internal/base/defaults.ValidHeader].
 	Claims map[string]map[string]string
 }
 

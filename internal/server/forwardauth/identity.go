@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"rescind"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/token"
 )
 
@@ -35,7 +35,7 @@ type forwarded struct {
 func newForwarded(claims map[string]map[string]string) (all []forwarded, err error) {
 	for issuer, headers := range claims {
 		for path, name := range headers {
-			if !rules.ValidHeader(name) {
+			if !defaults.ValidHeader(name) {
 				return nil, fmt.Errorf(
 					"cannot forward a claim in header %.80q; use a name such as X-Auth-Roles that no other claim uses",
 					name,

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/problem"
-	"rescind/internal/base/rules"
 	"rescind/internal/base/secret"
 	"rescind/internal/logout"
 	"rescind/internal/server/access"
@@ -23,8 +23,8 @@ import (
 // MaxClaimsLimit is the highest that can be configured. The claims go into both the access token and the refresh token,
 // and proxies accept headers of only 8 KiB.
 const (
-	DefaultMaxClaims = rules.DefaultMaxClaims
-	MaxClaimsLimit   = rules.MaxClaimsLimit
+	DefaultMaxClaims = defaults.MaxClaims
+	MaxClaimsLimit   = defaults.MaxClaimsLimit
 )
 
 // Issuing admits only callers that log users in: administrators, and clients with the Issue permission.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/retry"
-	"rescind/internal/base/rules"
 	"rescind/internal/base/secret"
 	"rescind/internal/base/telemetry"
 )
@@ -19,7 +19,7 @@ import (
 const (
 	// MaxEvents is the maximum number of events in one poll. Together with the size limit of an event, it bounds a
 	// poll's memory.
-	MaxEvents = rules.MaxPollEvents
+	MaxEvents = defaults.MaxPollEvents
 
 	// maxSET is the space for one event in an answer, in bytes: the largest token, and its identifier.
 	maxSET = 34 << 10
@@ -93,13 +93,13 @@ func (s Stream) withDefaults() (Stream, error) {
 		return s, fmt.Errorf("ssf: Stream.URL: %w", err)
 	}
 	if s.Wait == 0 {
-		s.Wait = rules.DefaultPollWait
+		s.Wait = defaults.PollWait
 	}
 	if s.MaxEvents == 0 {
-		s.MaxEvents = rules.DefaultPollEvents
+		s.MaxEvents = defaults.PollEvents
 	}
-	if s.Wait < 0 || s.Wait > rules.MaxPollWait {
-		return s, fmt.Errorf("ssf: Stream.Wait is %v; use at most %v", s.Wait, rules.MaxPollWait)
+	if s.Wait < 0 || s.Wait > defaults.MaxPollWait {
+		return s, fmt.Errorf("ssf: Stream.Wait is %v; use at most %v", s.Wait, defaults.MaxPollWait)
 	}
 	if s.MaxEvents < 0 || s.MaxEvents > MaxEvents {
 		return s, fmt.Errorf("ssf: Stream.MaxEvents is %d; use at most %d", s.MaxEvents, MaxEvents)

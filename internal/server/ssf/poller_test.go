@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 )
 
 // The events of RFC 8936, figure 6, and what their recipient answers in figure 5.
@@ -269,7 +269,7 @@ func TestStreamsAreValidated(t *testing.T) {
 		"plain http":   func(s *Stream) { s.URL = "http://t.example" },
 		"a password":   func(s *Stream) { s.URL = "https://a:b@t.example" },
 		"no URL":       func(s *Stream) { s.URL = "/x" },
-		"long wait":    func(s *Stream) { s.Wait = rules.MaxPollWait + 1 },
+		"long wait":    func(s *Stream) { s.Wait = defaults.MaxPollWait + 1 },
 		"many events":  func(s *Stream) { s.MaxEvents = MaxEvents + 1 },
 		"minus events": func(s *Stream) { s.MaxEvents = -1 },
 	} {

@@ -27,8 +27,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/problem"
-	"rescind/internal/base/rules"
 	"rescind/internal/server/wire"
 	packed "rescind/internal/tokens/statuslist"
 	"rescind/token"
@@ -46,10 +46,10 @@ type List struct {
 }
 
 // MaxSize bounds List.Size.
-const MaxSize = rules.MaxListSize // 1 << 24
+const MaxSize = defaults.MaxListSize // 1 << 24
 
 // DefaultTTL is the default time for which readers and this node cache a list.
-const DefaultTTL = rules.DefaultListTTL
+const DefaultTTL = defaults.ListTTL
 
 const (
 	Prefix = "/statuslists/"
@@ -127,7 +127,7 @@ func New(c Config, old *Publisher) (*Publisher, error) {
 	if c.TTL == 0 {
 		c.TTL = DefaultTTL
 	}
-	if c.TTL < rules.MinListTTL || c.TTL > rules.MaxListTTL {
+	if c.TTL < defaults.MinListTTL || c.TTL > defaults.MaxListTTL {
 		return nil, fmt.Errorf("httpapi: Config.StatusTTL is %v; use 1s to 1h", c.TTL)
 	}
 	p := &Publisher{node: c.Node, signer: c.Signer, lists: make(map[string]*published, len(c.Lists))}
@@ -154,9 +154,9 @@ func (c Config) check(l List) error {
 		return errors.New("httpapi: Config.StatusLists requires Config.Signer")
 	case c.Node.Status().InMemory:
 		return errors.New("httpapi: Config.StatusLists: " + problem.NoCopyOfMemory("status lists"))
-	case !rules.ListName.MatchString(l.Name):
+	case !defaults.ListName.MatchString(l.Name):
 		return fmt.Errorf("httpapi: %.80q is not a valid status list name", l.Name)
-	case !rules.ValidListSize(l.Size):
+	case !defaults.ValidListSize(l.Size):
 		return fmt.Errorf("httpapi: a status list has %d entries; use a multiple of 8 up to %d", l.Size, MaxSize)
 	case float64(l.Size) > entriesASecond*c.TTL.Seconds():
 		least := (l.Size + entriesASecond - 1) / entriesASecond

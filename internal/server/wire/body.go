@@ -8,12 +8,12 @@ import (
 	"net/http"
 	"os"
 
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/problem"
-	"rescind/internal/base/rules"
 )
 
 // MaxBody is the maximum size of a request body in bytes. It holds two tokens of 32 KiB, and 16 KiB of other fields.
-const MaxBody = rules.MaxBody
+const MaxBody = defaults.MaxBody
 
 // Read returns the whole request body, which must have the given media type. It refuses a compressed body, because
 // a few bytes of gzip can expand to gigabytes. Errors are of type *problem.Error.

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"rescind"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
@@ -194,7 +194,7 @@ func TestOpenRefuses(t *testing.T) {
 		"no cluster": func(c *Config) { c.Cluster = "" }, "no name of a bucket": func(c *Config) { c.Cluster = "a.b" },
 		"no URL":       func(c *Config) { c.URL = "" },
 		"two replicas": func(c *Config) { c.Replicas = 2 }, "negative buckets": func(c *Config) { c.Buckets = -1 },
-		"too many buckets": func(c *Config) { c.Buckets = rules.MaxBuckets + 1 },
+		"too many buckets": func(c *Config) { c.Buckets = defaults.MaxBuckets + 1 },
 		"no URL at all":    func(c *Config) { c.URL = "://" },
 	} {
 		c := good

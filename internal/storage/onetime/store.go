@@ -37,7 +37,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/network/natsconn"
 )
 
@@ -58,7 +58,7 @@ type Config struct {
 	Domain string
 
 	// Buckets is over how many buckets the digests are spread. 0 means
-	// rules.DefaultBuckets; at most rules.MaxBuckets. It can be changed only by deleting
+	// defaults.Buckets; at most defaults.MaxBuckets. It can be changed only by deleting
 	// the buckets once every token that was used has lapsed.
 	Buckets int
 
@@ -92,7 +92,7 @@ type Config struct {
 var domainNames = regexp.MustCompile(`^[A-Za-z0-9_-]{1,100}$`)
 
 func (c *Config) validate() error {
-	c.Buckets, c.Replicas = cmp.Or(c.Buckets, rules.DefaultBuckets), cmp.Or(c.Replicas, 1)
+	c.Buckets, c.Replicas = cmp.Or(c.Buckets, defaults.Buckets), cmp.Or(c.Replicas, 1)
 	if c.Knows == nil {
 		c.Knows = func(rescind.Digest) bool { return false }
 	}
@@ -100,15 +100,15 @@ func (c *Config) validate() error {
 		c.Now = time.Now
 	}
 	switch {
-	case !rules.ClusterName.MatchString(c.Cluster):
+	case !defaults.ClusterName.MatchString(c.Cluster):
 		return fmt.Errorf("the cluster name %.80q is not valid in a bucket name; use letters, digits, - and _", c.Cluster)
 	case c.URL == "":
 		return errors.New("no URL; strict one-time tokens need a NATS server that all nodes share")
 	case c.Domain != "" && !domainNames.MatchString(c.Domain):
 		return fmt.Errorf("the JetStream domain %.80q is not valid; use letters, digits, - and _", c.Domain)
-	case c.Buckets < 1 || c.Buckets > rules.MaxBuckets:
-		return fmt.Errorf("%d buckets; use 1 to %d", c.Buckets, rules.MaxBuckets)
-	case !rules.ValidReplicas(c.Replicas):
+	case c.Buckets < 1 || c.Buckets > defaults.MaxBuckets:
+		return fmt.Errorf("%d buckets; use 1 to %d", c.Buckets, defaults.MaxBuckets)
+	case !defaults.ValidReplicas(c.Replicas):
 		return fmt.Errorf("%d replicas; use 1, 3 or 5", c.Replicas)
 	}
 	return nil

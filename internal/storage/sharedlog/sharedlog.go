@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/telemetry"
 	"rescind/internal/network/natsconn"
 	"rescind/internal/protocol/identity"
@@ -88,13 +88,13 @@ type Config struct {
 
 // DefaultMarkEvery is the default for Config.MarkEvery. A node's staleness bound grows to this interval plus a round
 // trip to the servers before it is renewed.
-const DefaultMarkEvery = rules.MarkEvery
+const DefaultMarkEvery = defaults.MarkEvery
 
 var names = regexp.MustCompile(`^[A-Za-z0-9_-]{1,100}$`)
 
 func (c *Config) validate() error {
 	c.Stream = cmp.Or(c.Stream, "rescind-log-"+c.Cluster)
-	c.Replicas, c.MaxBytes = cmp.Or(c.Replicas, 1), cmp.Or(c.MaxBytes, rules.DefaultStreamBytes)
+	c.Replicas, c.MaxBytes = cmp.Or(c.Replicas, 1), cmp.Or(c.MaxBytes, defaults.StreamBytes)
 	c.purgeDelay = cmp.Or(c.purgeDelay, defaultPurgeDelay)
 	c.countEvery = cmp.Or(c.countEvery, 15*time.Second)
 	c.MarkEvery, c.Logger = cmp.Or(c.MarkEvery, DefaultMarkEvery), cmp.Or(c.Logger, slog.Default())
@@ -104,7 +104,7 @@ func (c *Config) validate() error {
 			c.Cluster, c.Stream)
 	case c.URL == "":
 		return errors.New("no URL; the log needs NATS servers that all nodes share")
-	case !rules.ValidReplicas(c.Replicas):
+	case !defaults.ValidReplicas(c.Replicas):
 		return fmt.Errorf("%d replicas; use 1, 3 or 5", c.Replicas)
 	case c.Domain != "" && !names.MatchString(c.Domain):
 		return fmt.Errorf("the JetStream domain %.80q; use letters, digits, - and _", c.Domain)

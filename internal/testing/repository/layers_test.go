@@ -70,12 +70,12 @@ func TestImportsPointOneWay(t *testing.T) {
 
 func TestWrongImportsAreNoticed(t *testing.T) {
 	for dir, imported := range map[string]string{
-		"cluster":             "guard",
-		"token":               "gossip",
-		".":                   "internal/base/rules",
-		"guard":               "internal/testing/fixtures",
-		"internal/new":        "internal/base/rules",
-		"internal/base/rules": "internal/new",
+		"cluster":                "guard",
+		"token":                  "gossip",
+		".":                      "internal/base/defaults",
+		"guard":                  "internal/testing/fixtures",
+		"internal/new":           "internal/base/defaults",
+		"internal/base/defaults": "internal/new",
 	} {
 		if mayImport(dir, imported) {
 			t.Errorf("%s may import %s", dir, imported)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/tokens/preset"
 	"rescind/rescindtest"
@@ -143,7 +143,7 @@ func TestOnlyAccessTokensAreAccepted(t *testing.T) {
 // Guards and the server refuse a token that a logout could miss. Only a token without a user needs a change for that.
 func TestDefaultTokensLackNoNeededClaim(t *testing.T) {
 	forEachPreset(t, func(s *site) {
-		allowance := rules.Allowance{Claims: preset.AllowMissing(s.row.Name), AccessLifetime: s.row.Fields.AccessLifetime}
+		allowance := defaults.Allowance{Claims: preset.AllowMissing(s.row.Name), AccessLifetime: s.row.Fields.AccessLifetime}
 		s.trust(func(entry *token.TrustedIssuer) { entry.RefuseMissing = allowance.Needed() })
 		var want error
 		if !s.row.NamesUser {

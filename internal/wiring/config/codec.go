@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/wiring/settingtext"
 )
 
@@ -122,7 +122,7 @@ func numberWhere(field *int, want string, ok func(int) bool) codec {
 }
 
 // replicas is a number of servers on which JetStream can store something.
-func replicas(field *int) codec { return numberWhere(field, "1, 3 or 5", rules.ValidReplicas) }
+func replicas(field *int) codec { return numberWhere(field, "1, 3 or 5", defaults.ValidReplicas) }
 
 // listOf is a list that parse accepts. One comma may stand at its end.
 func listOf[T any](field *[]T, elements string, parse func([]string) ([]T, error)) codec {

@@ -24,7 +24,7 @@ func (c *Config) Inapplicable() (warnings []string) {
 	if len(c.Follow.Parents) == 0 {
 		return nil
 	}
-	for _, s := range c.differences(defaults()) {
+	for _, s := range c.differences(defaultConfig()) {
 		if why := c.whyInapplicable(s); why != "" {
 			warnings = append(warnings, fmt.Sprintf("%s has no effect on a follower: %s", s.Key, why))
 		}

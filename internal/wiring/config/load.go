@@ -129,8 +129,8 @@ func newReading(l Loader) *reading {
 	return r
 }
 
-// defaults returns a Config that holds the default of every setting, with nothing derived.
-func defaults() *Config { return newReading(Loader{}).store() }
+// defaultConfig returns a Config that holds the default of every setting, with nothing derived.
+func defaultConfig() *Config { return newReading(Loader{}).store() }
 
 func (r *reading) knows(key string) bool { return r.known[key].Key != "" }
 

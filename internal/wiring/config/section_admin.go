@@ -3,7 +3,7 @@ package config
 import (
 	"errors"
 
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 )
 
 // Admin holds the settings of the section admin.
@@ -47,7 +47,7 @@ func adminRows(c *Config) []setting {
 }
 
 func clientName(s string) (string, error) {
-	if !rules.ValidCertificateName(s) {
+	if !defaults.ValidCertificateName(s) {
 		return "", errors.New("uri:, dns: or cn: followed by a name without commas, such as uri:spiffe://example/ops " +
 			"or cn:alice, as a list or comma-separated")
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/network/crosssite"
 	"rescind/internal/replica"
 	"rescind/internal/wiring/settingtext"
@@ -38,7 +38,7 @@ func checkRows(c *Config) []setting {
 			"how far the node may lag behind the cluster before it counts as stale; with store.kind jetstream and "+
 				"checks.on-stale auto, the default is 15s", live, auto),
 		row("checks.version-wait", replica.DefaultVersionWait,
-			duration(&c.Checks.VersionWait, time.Millisecond, rules.MaxVersionWait),
+			duration(&c.Checks.VersionWait, time.Millisecond, defaults.MaxVersionWait),
 			"how long a check that carries a revocation's version waits for that revocation to arrive", live),
 		row("checks.token-schemes", "Bearer", listOf(&c.Checks.TokenSchemes, "schemes", tokenSchemes),
 			"schemes of the Authorization header that carry a user's token, such as Bearer, JWT; list all that your "+

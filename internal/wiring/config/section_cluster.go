@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind/gossip"
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 	"rescind/internal/wiring/settingtext"
 )
 
@@ -45,7 +45,7 @@ func clusterRows(c *Config) []setting {
 			"names of the members that store revocations, including this node: 1, or 3 to 9, as a list, comma-separated or "+
 				"in repeated flags; must be the same on all members; acknowledgements and staleness are based on a majority "+
 				"of them; if unset, every node that joins is a member; setting or unsetting it needs a restart", live),
-		row("cluster.join-timeout", rules.DefaultJoinTimeout, duration(&c.Cluster.JoinTimeout, positive, unbounded),
+		row("cluster.join-timeout", defaults.JoinTimeout, duration(&c.Cluster.JoinTimeout, positive, unbounded),
 			"how long a starting node looks for a peer").membersOnly(betweenMembers),
 		row("cluster.bootstrap", false, onOff(&c.Cluster.Bootstrap),
 			"set to true on the first node of a new cluster, so that it becomes ready with an empty data directory even if "+
@@ -54,11 +54,11 @@ func clusterRows(c *Config) []setting {
 		row("cluster.alone", false, onOff(&c.Cluster.Alone),
 			"set to true if no second node ever runs; a node without a database, seeds, NATS or a parent does not start "+
 				"otherwise", perNode),
-		row("cluster.max-members", rules.DefaultMaxMembers, number(&c.Cluster.MaxMembers, 2, rules.MaxOpenMembers),
+		row("cluster.max-members", defaults.MaxMembers, number(&c.Cluster.MaxMembers, 2, defaults.MaxOpenMembers),
 			"maximum number of members if cluster.members is unset and there is no database; further nodes are refused; "+
 				"run nodes that only check tokens as followers (cluster.follow), which cost far less",
 		).membersOnly(betweenMembers),
-		row("cluster.forget-after", rules.DefaultForgetAfter, duration(&c.Cluster.ForgetAfter, positive, unbounded),
+		row("cluster.forget-after", defaults.ForgetAfter, duration(&c.Cluster.ForgetAfter, positive, unbounded),
 			"how long an unreachable member still counts toward staleness and acknowledgements; with store.kind memory only "+
 				"toward staleness and the majority; the default is 30s with a database; in memory it is checks.max-staleness "+
 				"plus 2s, at most 30s, or 30s under checks.on-stale serve", live).membersOnly(betweenMembers),

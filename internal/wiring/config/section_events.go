@@ -3,7 +3,7 @@ package config
 import (
 	"time"
 
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 )
 
 // Events holds the settings of the section events.
@@ -24,11 +24,11 @@ func eventRows(c *Config) []setting {
 		row("events.receivers-file", "", text(&c.Events.ReceiversFile, anyText),
 			"YAML file with the list of receivers that are notified of revocations by security events; requires "+
 				"oauth.issuer and oauth.key-file", perNode).entries(described(receiverFields)),
-		row("events.queue-bytes", rules.DefaultQueueBytes, number(&c.Events.QueueBytes, 1, unbounded),
+		row("events.queue-bytes", defaults.QueueBytes, number(&c.Events.QueueBytes, 1, unbounded),
 			"maximum bytes of events queued for one receiver; above this, the oldest events are dropped"),
-		row("events.poll-wait", rules.DefaultPollWait, duration(&c.Events.PollWait, time.Second, rules.MaxPollWait),
+		row("events.poll-wait", defaults.PollWait, duration(&c.Events.PollWait, time.Second, defaults.MaxPollWait),
 			"timeout of a poll for security events, at most 5m; must exceed the transmitter's long-poll timeout", live),
-		row("events.poll-max", rules.DefaultPollEvents, number(&c.Events.PollMax, 1, rules.MaxPollEvents),
+		row("events.poll-max", defaults.PollEvents, number(&c.Events.PollMax, 1, defaults.MaxPollEvents),
 			"maximum number of security events requested in one poll, 1 to 500", live),
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"rescind/internal/base/rules"
+	"rescind/internal/base/defaults"
 )
 
 // OAuth holds the settings of the section oauth.
@@ -33,10 +33,10 @@ func oauthRows(c *Config) []setting {
 			"file with the keys that sign introspection responses and status lists; must be the same on all nodes; if "+
 				"unset, responses are not signed", live, perNode),
 		row("oauth.status-list-size", 1<<17, numberWhere(&c.OAuth.StatusListSize,
-			fmt.Sprintf("a multiple of 8 from 8 to %d", rules.MaxListSize), rules.ValidListSize),
+			fmt.Sprintf("a multiple of 8 from 8 to %d", defaults.MaxListSize), defaults.ValidListSize),
 			"number of entries in each published status list (publish-status in tokens.issuers); a multiple of 8", live),
-		row("oauth.status-list-ttl", rules.DefaultListTTL,
-			duration(&c.OAuth.StatusListTTL, rules.MinListTTL, rules.MaxListTTL),
+		row("oauth.status-list-ttl", defaults.ListTTL,
+			duration(&c.OAuth.StatusListTTL, defaults.MinListTTL, defaults.MaxListTTL),
 			"how long clients may cache a published status list; a node whose staleness exceeds this serves no list", live),
 	}
 }

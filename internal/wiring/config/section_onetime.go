@@ -1,6 +1,6 @@
 package config
 
-import "rescind/internal/base/rules"
+import "rescind/internal/base/defaults"
 
 // OneTime holds the settings of the section one-time.
 type OneTime struct {
@@ -16,7 +16,7 @@ func oneTimeRows(c *Config) []setting {
 		row("one-time.strict", false, onOff(&c.OneTime.Strict),
 			"set to true to enable strict one-time tokens, for which JetStream on the servers in nats.url decides which use "+
 				"is the first; a database always decides that itself"),
-		row("one-time.buckets", rules.DefaultBuckets, number(&c.OneTime.Buckets, 1, rules.MaxBuckets),
+		row("one-time.buckets", defaults.Buckets, number(&c.OneTime.Buckets, 1, defaults.MaxBuckets),
 			"number of JetStream buckets for strict one-time tokens, 1 to 64; must be the same on all nodes, and cannot "+
 				"change after the first use"),
 		row("one-time.replicas", 1, replicas(&c.OneTime.Replicas),

@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/base/rules"
+	"rescind/cluster"
+	"rescind/internal/base/defaults"
 	"rescind/internal/wiring/dburl"
 	"rescind/internal/wiring/settingtext"
 )
@@ -60,7 +61,7 @@ func storeRows(c *Config) []setting {
 				"nodes; if unset, the servers' own domain is used"),
 		row("store.replicas", 1, replicas(&c.Store.Replicas),
 			"number of JetStream replicas of the stream: 1, 3 or 5; applies only when the stream is created", ofStream),
-		row("store.max-bytes", showSize(rules.DefaultStreamBytes), size(&c.Store.MaxBytes, 1<<20),
+		row("store.max-bytes", showSize(defaults.StreamBytes), size(&c.Store.MaxBytes, 1<<20),
 			"maximum size of the stream, such as 512MiB; a full stream refuses new revocations; applies only when the "+
 				"stream is created", ofStream),
 		row("store.dangerously-assume-sync", false, onOff(&c.Store.DangerouslyAssumeSync),
@@ -91,13 +92,13 @@ func (r *reading) memoryStore(c *Config) {
 	servesStale := c.Checks.OnStale == settingtext.ServeStale
 	// These two values are for Print. The node gets zero for a setting that was not given, and applies its own default.
 	if !c.Given("revocations.ack") {
-		c.Revocations.Ack = rules.AckInMemory
+		c.Revocations.Ack = defaults.AckInMemory
 		if !servesStale {
 			c.Revocations.Ack = rescind.AckMajority
 		}
 	}
 	if !c.Given("cluster.forget-after") {
-		c.Cluster.ForgetAfter = rules.ForgetAfterInMemory(c.Checks.MaxStaleness, servesStale)
+		c.Cluster.ForgetAfter = defaults.ForgetAfterInMemory(c.Checks.MaxStaleness, servesStale)
 	}
 	r.refuseWithMemory(c)
 }
@@ -106,15 +107,15 @@ func (r *reading) memoryStore(c *Config) {
 func (r *reading) refuseWithMemory(c *Config) {
 	if slices.ContainsFunc(c.Tokens.Issuers, func(i Issuer) bool { return len(i.PublishStatus) > 0 }) {
 		r.refuse("tokens.issuers",
-			"remove publish-status, or use a store.kind other than memory: readers of a status list"+rules.NoStartTime)
+			"remove publish-status, or use a store.kind other than memory: readers of a status list"+cluster.NoStartTime)
 	}
 	if c.Events.ReceiversFile != "" {
-		r.refuse("events.receivers-file", rules.NotWithMemory+"undelivered events are kept on disk")
+		r.refuse("events.receivers-file", cluster.NotWithMemory+"undelivered events are kept on disk")
 	}
 	if c.Issuer.RotateEvery != 0 {
-		r.refuse("issuer.rotate-every", rules.NotWithMemory+"rotation writes issuer.keys-file")
+		r.refuse("issuer.rotate-every", cluster.NotWithMemory+"rotation writes issuer.keys-file")
 	}
-	for _, s := range c.differences(defaults()) {
+	for _, s := range c.differences(defaultConfig()) {
 		if s.is(ofStream) && r.parsed(s.Key) {
 			r.refuse(s.Key, "remove it, or set store.kind to jetstream: the memory store has no stream")
 		}

@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/duration"
-	"rescind/internal/base/rules"
 	"rescind/internal/base/userfile"
 )
 
@@ -62,7 +62,7 @@ func Spell(s string, words []string) string {
 
 // Name accepts the name of a cluster or a stream.
 func Name(s string) (string, error) {
-	if !rules.ClusterName.MatchString(s) {
+	if !defaults.ClusterName.MatchString(s) {
 		return "", errors.New("1 to 64 letters, digits, - and _")
 	}
 	return s, nil

@@ -1,10 +1,6 @@
-package rules
+package nodeapi
 
 import "context"
-
-// A node repeats at most MaxResent urgent records at a time. That many fit into one datagram together with the MACs of
-// MaxResentMembers peers.
-const MaxResent, MaxResentMembers = 16, 64
 
 // Purpose is the type of rescind.Revocation.Purpose. It is an alias, because package rescind imports no other package
 // of this module.

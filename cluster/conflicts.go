@@ -1,12 +1,13 @@
-package rules
+package cluster
 
 import (
 	"fmt"
 	"slices"
 )
 
-// Member says which features a member is configured with.
-type Member struct {
+// Features says which features a member is configured with. A [Config] and the settings of a server are both checked
+// in this form, so they refuse the same combinations.
+type Features struct {
 	Name    string   // empty if it is not known yet
 	Members []string // empty in an open cluster
 
@@ -33,7 +34,7 @@ const (
 )
 
 // Conflicts returns all conflicts among the features of m.
-func (m Member) Conflicts() []Conflict {
+func (m Features) Conflicts() []Conflict {
 	const (
 		memory       = "Config.Memory cannot be combined with "
 		shareLog     = "set nats.url to the NATS servers that all nodes share, also on a node that embeds one"

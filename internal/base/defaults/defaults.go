@@ -1,9 +1,9 @@
-// Package rules holds the defaults, bounds and conflicts that apply both to a setting and to the field of a Go Config
-// with the same meaning. Package config and the package that uses the value both refer to them, and so agree.
+// Package defaults holds the defaults and bounds that apply both to a setting and to the field of a Go Config with the
+// same meaning. Package config and the package that uses the value both refer to them, and so agree.
 //
 // A constant that the using package exports, such as token.DefaultLeeway, stays there, unless that package
-// needs a store or a transport.
-package rules
+// needs a store, a transport or a signing key.
+package defaults
 
 import (
 	"regexp"
@@ -15,16 +15,16 @@ import (
 
 // These are the defaults and bounds of cluster.Config.
 const (
-	DefaultCluster        = "rescind"
-	DefaultJoinTimeout    = 10 * time.Second
-	DefaultForgetAfter    = time.Hour
-	DefaultMaxLifetime    = 30 * 24 * time.Hour
-	DefaultMaxRevocations = 10_000_000
-	DefaultStreamBytes    = 1 << 30
-	MaxVersionWait        = time.Minute
+	Cluster        = "rescind"
+	JoinTimeout    = 10 * time.Second
+	ForgetAfter    = time.Hour
+	MaxLifetime    = 30 * 24 * time.Hour
+	MaxRevocations = 10_000_000
+	StreamBytes    = 1 << 30
+	MaxVersionWait = time.Minute
 
-	DefaultMaxMembers, MaxOpenMembers = 64, 1000
-	DefaultBuckets, MaxBuckets        = 4, 64
+	MaxMembers, MaxOpenMembers = 64, 1000
+	Buckets, MaxBuckets        = 4, 64
 
 	// MaxStalenessOnJetStream replaces the default of MaxStaleness under checks.on-stale auto. The stream can be
 	// unreadable for over 10 s after the death of one server.
@@ -49,19 +49,25 @@ func ForgetAfterInMemory(maxStaleness time.Duration, servesStale bool) time.Dura
 
 // These are the defaults and bounds of followers, security events and status lists.
 const (
-	DefaultFollowers, DefaultFollowerAge = 1000, 15 * time.Minute
-	DefaultPollWait, MaxPollWait         = time.Minute, 5 * time.Minute
-	DefaultPollEvents, DefaultQueueBytes = 100, 64 << 20
-	MaxPollEvents                        = 500
-	DefaultListTTL                       = time.Minute
-	MinListTTL, MaxListTTL               = time.Second, time.Hour
-	MaxListSize                          = 1 << 24
+	Followers, FollowerAge = 1000, 15 * time.Minute
+	PollWait, MaxPollWait  = time.Minute, 5 * time.Minute
+	PollEvents, QueueBytes = 100, 64 << 20
+	MaxPollEvents          = 500
+	ListTTL                = time.Minute
+	MinListTTL, MaxListTTL = time.Second, time.Hour
+	MaxListSize            = 1 << 24
 )
 
 // These are the default and the bound of the size of the claims that a client gives a new session.
 const (
-	DefaultMaxClaims = 4 << 10
-	MaxClaimsLimit   = 6 << 10
+	MaxClaims      = 4 << 10
+	MaxClaimsLimit = 6 << 10
+)
+
+// These are the defaults and the bound of issuer.Config.
+const (
+	AccessLifetime            = 15 * time.Minute
+	RetryGrace, MaxRetryGrace = 10 * time.Second, time.Minute
 )
 
 // MaxBody bounds the body of a request, at the HTTP API and at a guard.
