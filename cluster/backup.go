@@ -7,9 +7,10 @@ import (
 	"io"
 	"time"
 
+	"rescind/gossip"
+
 	"rescind"
 	"rescind/follow/stream"
-	"rescind/gossip"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/backup"
 	"rescind/internal/storage/durable"
@@ -44,7 +45,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	if v == nil {
 		return 0, rescind.ErrNotReady
 	}
-	first, err := n.backend.beginBackup(v)
+	first, err := n.beginBackup(v)
 	if err != nil {
 		return 0, err
 	}
@@ -67,6 +68,21 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 		}
 	}
 	return out.WriteSet(ctx, n.set, rescind.MillisOf(n.cfg.Now()))
+}
+
+// beginBackup returns the records that precede the set in a backup, or the reason why the set is unfit for one. Only a
+// list in memory has such records, which carry its start time.
+func (n *Node) beginBackup(v *view) ([]rescind.Record, error) {
+	switch {
+	case n.store.Volatile == nil:
+	case !v.Synced:
+		return nil, rescind.ErrNotReady
+	case v.Count.Provisional || v.Count.AwaitsOlderList:
+		return nil, fmt.Errorf("%w: the list is provisional, or an older list may still appear", rescind.ErrNotReady)
+	case v.listStart > gossip.Always:
+		return n.replica.StartRecords(v.listStart, n.cfg.Issuers, n.cfg.Now()), nil
+	}
+	return nil, nil
 }
 
 // Restore merges a backup into this node. The backup may come from a member or a follower of this cluster. Restoring is

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"time"
 
 	"rescind"
@@ -12,27 +11,13 @@ import (
 // steady reads a monotonic clock that keeps running while the machine is suspended.
 func steady() time.Duration { return replica.SteadyClock() }
 
-// every calls f at the given interval until ctx ends.
-func every(ctx context.Context, interval time.Duration, f func()) {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			f()
-		}
-	}
-}
-
 // KnowsTime reports whether this machine's wall clock can be trusted. Three things must hold: the node is ready, no
 // majority of the reachable members disagrees with the clock, and the clock has not jumped since it was last compared
 // with the members' clocks. Otherwise a decision that depends on the time, such as whether a token has expired, is
 // unreliable. KnowsTime does no I/O and never waits.
 func (n *Node) KnowsTime() bool {
 	v := n.state.latest()
-	return v != nil && n.backend.answersChecks() && !n.state.clockJumped(v)
+	return v != nil && n.state.answersChecks() && !n.state.clockJumped(v)
 }
 
 // ClocksAhead returns the largest amount by which another member's wall clock is proven to be ahead of this machine's
@@ -44,8 +29,11 @@ func (n *Node) ClocksAhead() time.Duration {
 	if v == nil {
 		return 0
 	}
-	ahead := n.backend.clocksAhead()
-	for _, m := range v.members {
+	var ahead time.Duration
+	if registry := n.store.Registry; registry != nil {
+		ahead = registry.ClocksAhead()
+	}
+	for _, m := range v.Members {
 		if !m.Left {
 			ahead = max(ahead, m.Skew-m.SkewError-n.state.clockStepSince(v))
 		}
@@ -81,14 +69,14 @@ func (s *nodeState) expiryTime() (at rescind.Millis, trusted bool) {
 	if v == nil {
 		return 0, false
 	}
-	return v.expiryTime, v.expiryTrusted
+	return v.ExpiryTime, v.ExpiryTrusted
 }
 
 // expiryClock returns the expiry clock as a shared log stores it, or the zero Clock and false while it is not trusted.
 func (s *nodeState) expiryClock() (c durable.Clock, trusted bool) {
 	v := s.latest()
-	if v == nil || !v.expiryTrusted {
+	if v == nil || !v.ExpiryTrusted {
 		return c, false
 	}
-	return durable.Clock{Confirmed: v.expiryTime, Trials: string(v.clockTrials.Encode())}, true
+	return durable.Clock{Confirmed: v.ExpiryTime, Trials: string(v.ClockTrials.Encode())}, true
 }

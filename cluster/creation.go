@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"rescind/cluster/internal/store"
+
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/base/retry"
@@ -26,10 +28,11 @@ import (
 //
 // Only the loop calls its methods.
 type listCreator struct {
-	cfg     Config
-	replica *replica.Replica
-	log     *slog.Logger
-	stored  storedState
+	cfg      Config
+	replica  *replica.Replica
+	log      *slog.Logger
+	stored   store.Loaded
+	inMemory bool // The store is volatile.
 
 	// write adds records to the set and to this node's stream, and returns the sequence number of the last one.
 	write func(records ...rescind.Record) (seq uint64)
@@ -44,9 +47,12 @@ type listCreator struct {
 	hasReportedLate bool // See reportLate.
 }
 
-func newListCreator(l *loop, r *replica.Replica, stored storedState, log *slog.Logger) *listCreator {
-	onlyVisits := l.cfg.SQLSetup.IsVisitor && !stored.isNew
-	return &listCreator{cfg: l.cfg, replica: r, log: log, stored: stored, write: l.proposeOwn, isPending: !onlyVisits}
+func newListCreator(l *loop, r *replica.Replica, stored store.Loaded, log *slog.Logger) *listCreator {
+	onlyVisits := l.cfg.SQLSetup.IsVisitor && !stored.IsNew
+	return &listCreator{
+		cfg: l.cfg, replica: r, log: log, stored: stored, inMemory: l.store.Volatile != nil,
+		write: l.proposeOwn, isPending: !onlyVisits,
+	}
 }
 
 // create writes the record as soon as this node can tell what it must say. The loop calls create before each view and
@@ -59,14 +65,14 @@ func (c *listCreator) create(core *gossip.Core) {
 	older := recordfmt.Creation{At: recordfmt.Always, Start: recordfmt.Always}
 	switch {
 	case c.replica.Creation() != recordfmt.Creation{}:
-	case c.cfg.Memory != nil:
+	case c.inMemory:
 		count := core.InMemory().Decisions()
 		if !core.Synced() || count.Provisional || count.AwaitsOlderList {
 			return
 		}
 		creation := recordfmt.Creation{At: rescind.MillisOf(c.cfg.Now()), Start: core.InMemory().ListStart()}
 		c.write(c.replica.CreationRecord(creation))
-	case !c.stored.isNew:
+	case !c.stored.IsNew:
 		c.write(c.replica.CreationRecord(older))
 	case !core.Synced() && !c.isLastToWait: // A peer may yet supply a list.
 		return
@@ -84,7 +90,7 @@ func (c *listCreator) hasServedBefore(members []gossip.Member) bool {
 	isUnknown := func(o gossip.Origin) bool {
 		return !slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Origin == o && m.Protocol != 0 })
 	}
-	return slices.ContainsFunc(c.stored.earlierWriters, isUnknown)
+	return slices.ContainsFunc(c.stored.EarlierWriters, isUnknown)
 }
 
 func (c *listCreator) createNew() {
@@ -145,15 +151,15 @@ func (c *listCreator) reportLate(start rescind.Millis) {
 	}
 }
 
-// holdsBack reports whether a starting node with a store must stay unready, although its backend is ready. A token
+// holdsBack reports whether a starting node with a store must stay unready, although its store is ready. A token
 // that is issued once the node is ready has to pass, also if a node with a faster clock has created the list. A start
 // time that is further ahead than clocks may differ is not awaited.
 func (c *listCreator) holdsBack(core *gossip.Core, now time.Duration) bool {
-	if c.cfg.Memory != nil {
+	if c.inMemory {
 		return false
 	}
 	c.isLastToWait = true
-	if isUnstored := c.isPending && c.stored.isNew || core.Durable() < c.createdAs; isUnstored {
+	if isUnstored := c.isPending && c.stored.IsNew || core.Durable() < c.createdAs; isUnstored {
 		return true
 	}
 
@@ -192,4 +198,29 @@ func (n *Node) endOlderTokens(ctx context.Context, mayEnd func(*gossip.Core) err
 	}
 	retry.Pause(ctx, start.Time().Sub(n.cfg.Now()))
 	return nil
+}
+
+// InMemory reports whether Config.Memory is set.
+func (n *Node) InMemory() bool { return n.cfg.Memory != nil }
+
+// ListStart returns the start time of the revocation list; see Config.EmptyUntil. It returns the zero time if the list
+// has no start time, or if this node holds no list yet.
+func (n *Node) ListStart() time.Time {
+	if v := n.state.latest(); v != nil && v.listStart > gossip.Always {
+		return v.listStart.Time()
+	}
+	return time.Time{}
+}
+
+// CloseGap is for a command that visits a database. If rows of the log are missing, CloseGap ends all tokens that have
+// been issued so far, and lets replicas start again. It reports whether there was such a gap.
+func (n *Node) CloseGap(ctx context.Context) (hadGap bool, err error) {
+	tables := n.store.Tables
+	if tables == nil || !tables.HasGap() {
+		return false, nil
+	}
+	if err := n.endOlderTokens(ctx, func(*gossip.Core) error { return nil }); err != nil {
+		return true, err
+	}
+	return true, tables.CloseGap(ctx)
 }

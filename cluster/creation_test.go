@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"rescind/cluster/internal/store"
+
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
@@ -92,10 +94,10 @@ func (s losableStore) commitExpiredRecord() {
 	cfg := s.config()
 	cfg.Logger = quiet
 	n := newNode(must(cfg.withDefaults()))
-	b := must(testDrivers().openBackend(n))
-	must(b.load(s.t.Context(), n.set, func(rescind.Record) {}))
+	b := must(n.openStore(testDrivers())).Log
+	must(b.Load(s.t.Context(), n.set, func(rescind.Record) {}))
 	expired := rescind.Record{Digest: n.set.Digest(logoutOf("expired").Key), IssuedBefore: rescind.Ever, ExpiresAt: 1}
-	must(0, b.commit(s.t.Context(), durable.Batch{Records: []rescind.Record{expired}, Complete: true}))
+	must(0, b.Commit(s.t.Context(), durable.Batch{Records: []rescind.Record{expired}, Complete: true}))
 	must(0, b.Close())
 }
 
@@ -232,7 +234,7 @@ func TestNewStoreRecognisesAnOlderList(t *testing.T) {
 		"after marks of a node that starts":  {members: []gossip.Member{current}, writers: []gossip.Origin{1}},
 		"after marks of a node that is gone": {members: []gossip.Member{current}, writers: []gossip.Origin{2}, want: true},
 	} {
-		creator := listCreator{stored: storedState{earlierWriters: c.writers}}
+		creator := listCreator{stored: store.Loaded{EarlierWriters: c.writers}}
 		if got := creator.hasServedBefore(c.members); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}

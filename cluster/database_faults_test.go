@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip"
 	"rescind/internal/testing/sqlmodel"
 )
 
@@ -53,7 +52,7 @@ func (w *databaseWorld) wantServiceAfterFreeze(hung *worldReplica) {
 
 // dropRegistration does what the expiry of the replica's registration does.
 func (w *databaseWorld) dropRegistration(r *worldReplica) {
-	w.database.Change(func(tables *sqlmodel.Tables) { delete(tables.Peers, int64(r.node.backend.Identity().Origin)) })
+	w.database.Change(func(tables *sqlmodel.Tables) { delete(tables.Peers, int64(r.node.store.Identity.Origin)) })
 }
 
 func TestAReplicaWithASuccessorIsNotCalled(t *testing.T) {
@@ -96,7 +95,7 @@ func TestAKilledReplicaIsCalledUntilItsRegistrationExpires(t *testing.T) {
 		w := newDatabaseWorld(t, 2)
 		w.kill(w.replicas[1])
 		w.database.Change(func(tables *sqlmodel.Tables) {
-			node := int64(w.replicas[1].node.backend.Identity().Origin)
+			node := int64(w.replicas[1].node.store.Identity.Origin)
 			row := tables.Peers[node]
 			row.Expires = time.Now().Add(registeredTo * 2 / 3).Unix() // The replica was about to renew its row.
 			tables.Peers[node] = row
@@ -278,30 +277,6 @@ func TestAReplicaThatHasHungIsExcusedWhenItStops(t *testing.T) {
 			wantThroughout(w.t, time.Minute, rescind.Valid, w.replicas[0].node)
 		})
 	}
-}
-
-func TestANewMemberGetsTheWholeLimitToAnswer(t *testing.T) {
-	const old, added = gossip.Origin(1), gossip.Origin(2)
-	roll := rollCall{readAt: time.Minute, asOf: time.Hour, answered: map[gossip.Origin]time.Duration{old: time.Hour}}
-	members := []gossip.Member{{Origin: old, Alive: true}, {Origin: added, Alive: true}}
-	roll.addMembers(&view{at: time.Hour + time.Second, members: members})
-	if roll.moveToOldest(time.Hour + time.Second); roll.asOf != time.Hour || len(roll.answered) != 2 {
-		t.Errorf("the roll call is %+v, want it to call both members, and to stay as recent as it was", roll)
-	}
-}
-
-// The first read after the outage has waited long for a connection, so another roll call follows it.
-func TestASlowReadUndoesNoRollCall(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		w := newDatabaseWorld(t, 2)
-		d := w.replicas[0].node.backend.(*databaseBackend)
-		peer := gossip.Origin(w.replicas[1].node.backend.Identity().Origin)
-		earlier := &rollCall{asOf: steady(), answered: map[gossip.Origin]time.Duration{peer: forever}}
-		next := (&databaseBackend{Log: d.Log, roll: earlier}).nextRollCall(steady()-time.Minute, &view{}, promisedLag)
-		if next.asOf != earlier.asOf || next.answered[peer] != forever {
-			t.Errorf("the next roll call is %+v, want it to know what %+v knew", next, earlier)
-		}
-	})
 }
 
 func TestAReplicaThatStopsWhileAnotherHangsIsExcused(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 )
 
 func reaches(from, to *Node) bool {
-	return from.network.memberlist.Limit(delivery.Node(to.backend.Identity().Origin)) > 0
+	return from.network.memberlist.Limit(delivery.Node(to.store.Identity.Origin)) > 0
 }
 
 // addUnnoticed starts a replica of which the second member misses the news.

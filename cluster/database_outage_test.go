@@ -306,13 +306,13 @@ func TestALargeFleetCallsTheRoll(t *testing.T) {
 		for range fleet.LargeFrom + 1 {
 			r.add(func(*Config) {})
 		}
-		time.Sleep(maxJoinDelay + spreadWithin)
+		time.Sleep(gossipSpreadsWithin)
 		r.awaitQuiet()
 
 		r.links[0].SetFaults(databaseDown)
 		time.Sleep(pastTheLimit)
 		wantRefusing(t, r.nodes[0], "has not confirmed the outage")
-		if !r.nodes[1].backend.(*databaseBackend).isQuiet() {
+		if !r.nodes[1].state.isQuiet() {
 			t.Error("one replica's outage makes the others exchange heartbeats")
 		}
 		r.setFaults(sqlmodel.Faults{})
@@ -332,12 +332,12 @@ func TestAFleetThatIsTooLargeCallsNoRoll(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		r := newDatabaseRig(t, 0)
 		r.add(func(*Config) {})
-		r.register(maxRollCall)
+		r.register(200) // guarantees.md states this limit of the roll call.
 		n := r.add(func(*Config) {})
 		r.setFaults(databaseDown)
 		time.Sleep(pastTheLimit)
 		wantRefusing(t, n, "a fleet of over 200 replicas")
-		if !n.backend.(*databaseBackend).isQuiet() {
+		if !n.state.isQuiet() {
 			t.Error("the replica exchanges heartbeats")
 		}
 	})

@@ -129,7 +129,7 @@ func testRestoredWhileTheClockWasBehind(t *testing.T) {
 	}
 	later := start(dir)
 	counts(later)
-	reached := later.backend.Identity().Epoch
+	reached := later.store.Identity.Epoch
 	end(later)
 
 	behind := start(copied)
@@ -138,12 +138,12 @@ func testRestoredWhileTheClockWasBehind(t *testing.T) {
 	case <-time.After(30 * time.Second):
 		t.Fatalf("it never learns in which epoch it has been: %+v", behind.Status())
 	}
-	if behind.Close(); behind.backend.Identity().Epoch >= reached {
+	if behind.Close(); behind.store.Identity.Epoch >= reached {
 		t.Fatal("it began above by itself")
 	}
 	again := start(copied)
 	defer again.Close()
-	if epoch := again.backend.Identity().Epoch; epoch <= reached {
+	if epoch := again.store.Identity.Epoch; epoch <= reached {
 		t.Errorf("started again it begins epoch %d, and was heard in %d", epoch, reached)
 	}
 	counts(again)

@@ -46,27 +46,6 @@ func (d Drivers) listen(address string) (net.Listener, error) {
 	return d.Listen(address)
 }
 
-// forReplicas returns drivers whose gossip suits autoscaled replicas, which are many, and come and go.
-func (d Drivers) forReplicas() Drivers {
-	open := d.OpenMemberlist
-	d.OpenMemberlist = func(e delivery.Endpoint, options delivery.MemberlistOptions) (delivery.Memberlist, error) {
-		options.SparseChecks = true
-		options.JoinGrace = lastingAfter
-		return open(e, options)
-	}
-	return d
-}
-
-// watchingMembers returns drivers whose gossip can tell that a member has crashed.
-func (d Drivers) watchingMembers() Drivers {
-	open := d.OpenMemberlist
-	d.OpenMemberlist = func(e delivery.Endpoint, options delivery.MemberlistOptions) (delivery.Memberlist, error) {
-		options.WatchesMembers = true
-		return open(e, options)
-	}
-	return d
-}
-
 var errNoStoreDrivers = errors.New(
 	"cluster: a data directory and JetStream need drivers; set Config.Drivers to drivers.All")
 

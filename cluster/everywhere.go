@@ -24,6 +24,19 @@ type awaitedReplica struct {
 	name   string
 }
 
+// awaited selects the members that may need a logout's message. A member with a store reads a shared log instead.
+func (s *nodeState) awaited(members []gossip.Member) (replicas []gossip.Member) {
+	if s.store.Shared == nil {
+		return members
+	}
+	for _, m := range members {
+		if m.InMemory {
+			replicas = append(replicas, m)
+		}
+	}
+	return replicas
+}
+
 // SetReplicas selects the members that logouts wait for.
 //
 // A replica that is slow, frozen or cut off may be answering checks, or may answer one at any moment. So every logout

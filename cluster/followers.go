@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"hash/fnv"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
+
+	"rescind/cluster/internal/store"
 
 	"rescind"
 	"rescind/filter"
@@ -33,11 +36,11 @@ func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed.feed,
 // only then publishes the stream positions and the staleness bound that include them. Without Config.Followers, the
 // feed is off and its methods do nothing. After listen has returned, all methods are safe for concurrent use.
 type followerFeed struct {
-	cfg     Config
-	state   *nodeState
-	backend backend
-	set     *filter.Set
-	limits  stream.Limits
+	cfg    Config
+	state  *nodeState
+	store  *store.Store
+	set    *filter.Set
+	limits stream.Limits
 
 	feed         *follow.Feed
 	server       *stream.Server
@@ -48,7 +51,7 @@ type followerFeed struct {
 }
 
 func newFollowerFeed(n *Node) *followerFeed {
-	f := &followerFeed{cfg: n.cfg, state: n.state, backend: n.backend, set: n.set}
+	f := &followerFeed{cfg: n.cfg, state: n.state, store: n.store, set: n.set}
 	if f.cfg.Followers != nil {
 		f.limits, _ = f.cfg.Followers.Resolved() // Config.checkFollowers has already rejected invalid limits.
 		f.feed = follow.NewFeed(follow.FeedConfig{
@@ -156,29 +159,31 @@ func (f *followerFeed) setSettings(claims map[string]string) {
 }
 
 // publish reports the feed's position in each member's stream to the followers. The parameters held and gapless are the
-// results of the backend's method positions. Only the loop calls it.
+// results of store.Agreement.Positions. Only the loop calls it.
 func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *view) {
-	if f.enabled() && v.synced {
+	if f.enabled() && v.Synced {
 		f.feed.Publish(held, gapless)
 	}
 }
 
 // describe reports the cluster's identity and limits, which followers adopt. Only the loop calls it.
 func (f *followerFeed) describe(v *view) {
-	if !f.enabled() || !v.synced {
+	if !f.enabled() || !v.Synced {
 		return
 	}
 
 	c := follow.Cluster{
-		ID: v.clusterID, Traits: []uint64{f.backend.Identity().Origin}, Reachable: 1,
+		ID: v.clusterID, Traits: []uint64{f.store.Identity.Origin}, Reachable: 1, Named: f.state.isNamed,
 		MaxLifetime:    f.cfg.MaxLifetime,
 		MaxRevocations: uint64(f.state.currentPolicy().MaxRevocations), // #nosec G115 -- positive
 	}
 	if v.clusterID != "" {
 		c.Traits = append(c.Traits, hashOf(v.clusterID))
 	}
-	f.backend.describeCluster(&c)
-	for _, m := range v.members {
+	if shared := f.store.Shared; shared != nil {
+		c.Traits = append(c.Traits, shared.StreamID())
+	}
+	for _, m := range v.Members {
 		if stateOf(m) == MemberAlive {
 			c.Reachable++
 		}
@@ -196,13 +201,33 @@ func hashOf(s string) uint64 {
 // heartbeat returns this node's staleness bound, expiry time and member list for the next heartbeat to its followers.
 func (f *followerFeed) heartbeat() (report follow.Told) {
 	lag := f.state.lagAt(steady())
-	report.Known, report.Bound = lag.IsKnown && f.backend.answersChecks(), lag.Bound
-	outOfTouch := max(lag.OutOfTouch-f.backend.followersGrace(), 0)
+	report.Known, report.Bound = lag.IsKnown && f.state.answersChecks(), lag.Bound
+	outOfTouch := max(lag.OutOfTouch-f.store.FollowersGrace, 0)
 	report.Excused = max(lag.Bound-outOfTouch, 0)
 	if at, trusted := f.state.expiryTime(); trusted {
 		report.Lapsing = at
 	}
-	report.Members, report.Kind = f.backend.memberList()
+	report.Members, report.Kind = f.memberList()
 	report.LogoutsOnly = f.limits.LogoutsOnly
 	return report
+}
+
+// memberList returns the names of the members, including this node. If Config.Members is set, listID is a hash of the
+// names. Otherwise listID is 0.
+func (f *followerFeed) memberList() (names []string, listID uint64) {
+	if f.state.isNamed {
+		names = f.cfg.Members
+		if v := f.state.latest(); v != nil {
+			names = v.Named.Names
+		}
+		return names, max(1, hashOf(strings.Join(names, "\x00")))
+	}
+
+	names = []string{f.cfg.Name}
+	for _, member := range f.state.members() {
+		if f.state.counts(member) {
+			names = append(names, member.Name)
+		}
+	}
+	return names, 0
 }

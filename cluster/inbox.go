@@ -84,3 +84,16 @@ func (b *inbox) endWait() { b.waiters.Add(-1) }
 
 // release subtracts the size of a message from the inbox's byte count, after the loop has dequeued the message.
 func (b *inbox) release(a arrival) { b.bytes.Add(-a.bytes) }
+
+// drain yields the messages that are waiting, for use after the loop has stopped.
+func (b *inbox) drain(yield func(gossip.Message) bool) {
+	for _, queue := range []chan arrival{b.deferred, b.messages} {
+		for range len(queue) {
+			a := <-queue
+			b.release(a)
+			if !yield(a.Message) {
+				return
+			}
+		}
+	}
+}

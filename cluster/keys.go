@@ -29,6 +29,11 @@ func LoadKey(path string) ([]byte, error) {
 // ring returns the configured cluster keys, or the publicly known default key if none is configured.
 func (c Config) ring() keys.Ring { return keys.RingOf(c.Key) }
 
+// keyCheck returns a fingerprint of the key with which the node hashes token identifiers into digests. That key is
+// derived from the cluster's key and name. Stores and backups record the fingerprint, so that a node with another
+// cluster key or name refuses to open them.
+func (c Config) keyCheck() [16]byte { return keys.Check(keys.OfDigests(c.Key, c.Cluster)) }
+
 // sealers returns one cipher for each key that the cluster has had, oldest first. Each cipher's key is derived from the
 // cluster key and the label purpose, such as "backup", so different purposes never share a key.
 func (c Config) sealers(purpose string) (all []durable.Sealer, err error) {

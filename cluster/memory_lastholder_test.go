@@ -79,7 +79,7 @@ func (r *rig) awaitHolders() {
 			}
 			running++
 			for _, m := range n.state.members() {
-				if isHolder(m) {
+				if m.Alive && m.Synced {
 					known++
 				}
 			}
@@ -226,15 +226,4 @@ func testALoneReplicaNamesACureThatNeedsNoPeers(t *testing.T) {
 	log.want(t, "store.empty-until had passed")
 	r.stop(0)
 	log.want(t, "lost: all users must log in again", "RESCIND_DATA_DIR", "rescind/guard/auto")
-}
-
-func TestAPeerThatHasNeverMetTheReplicaLacksItsLogouts(t *testing.T) {
-	const self, peer = 1, 2
-	b := &gossip.Heartbeat{ListStart: gossip.Always, Views: []gossip.VectorEntry{{Origin: peer}}}
-	for written, want := range []succession{fullSuccessor, partialSuccessor} {
-		held := []gossip.StreamProgress{{Origin: self, At: gossip.Position{Epoch: 1, Seq: uint64(written)}}}
-		if got := successionOf(b, held, self); got != want {
-			t.Errorf("after %d logouts, the succession is %d, want %d", written, got, want)
-		}
-	}
 }

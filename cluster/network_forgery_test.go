@@ -26,7 +26,7 @@ func testRogueMessageStopsNobody(t *testing.T) {
 		return true
 	})
 	const huge = 1 << 62
-	victim, rogue := r.nodes[2].backend.Identity(), identity.New()
+	victim, rogue := r.nodes[2].store.Identity, identity.New()
 	var views []gossip.VectorEntry
 	for i := range gossip.Origin(500) {
 		views = append(views, gossip.VectorEntry{Origin: 1 + i, At: gossip.Position{Epoch: huge, Seq: 1}, Counts: true})

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"rescind/cluster/internal/store"
+
 	"rescind"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/durable"
@@ -31,7 +33,7 @@ func BenchmarkBootstrap(b *testing.B) {
 	}
 	old := config("old")
 	donor := start(old)
-	fill(b, donor.backend, b.N)
+	fill(b, donor.store.Log, b.N)
 	if err := donor.Close(); err != nil {
 		b.Fatal(err)
 	}
@@ -48,7 +50,7 @@ func BenchmarkBootstrap(b *testing.B) {
 }
 
 // fill commits n records that live for an hour to a day.
-func fill(b *testing.B, s storage, n int) {
+func fill(b *testing.B, s store.Log, n int) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	now := rescind.MillisOf(time.Now())
 	for n > 0 {
@@ -60,7 +62,7 @@ func fill(b *testing.B, s storage, n int) {
 				ExpiresAt:    now.Add(time.Hour + time.Duration(rng.Int64N(int64(23*time.Hour)))),
 			}
 		}
-		if err := s.commit(b.Context(), batch); err != nil {
+		if err := s.Commit(b.Context(), batch); err != nil {
 			b.Fatal(err)
 		}
 		n -= len(batch.Records)

@@ -66,7 +66,7 @@ type oneTimeTokens struct {
 }
 
 // claimStore decides for the whole cluster which use of a token, or which claim of a counter's value, is the first. It
-// is strictClaims for JetStream, and databaseBackend for Config.SQL.
+// is strictClaims for JetStream, and tableClaims for Config.SQL.
 type claimStore interface {
 	// claim and claimCounter return nil for the first claim, and rescind.ErrConsumed for a later one.
 	claim(ctx context.Context, p pendingUse) error

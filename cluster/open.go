@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"rescind"
-	"rescind/internal/network/delivery"
 )
 
 // Open starts a node and returns when the node is ready. A node is ready when it has loaded its storage and one of
@@ -66,14 +65,14 @@ func Start(cfg Config) (*Node, error) {
 	if n.natsServer, err = startEmbeddedNATS(cfg, n.log); err != nil { // That server may hold the store.
 		return nil, err
 	}
-	b, err := cfg.Drivers.openBackend(n)
+	s, err := n.openStore(cfg.Drivers)
 	if err != nil {
 		n.natsServer.close()
 		return nil, err
 	}
-	n.assemble(b)
+	n.assemble(&s)
 	n.writer.isAckConfigured.Store(isAckConfigured)
-	if err := b.connect(cfg.Drivers); err != nil {
+	if err := n.connect(cfg.Drivers); err != nil {
 		return nil, errors.Join(err, n.release(context.Background()))
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -86,10 +85,13 @@ func Start(cfg Config) (*Node, error) {
 
 // connect starts the transports and, if configured, the JetStream buckets for one-time tokens and the listener for
 // followers. After an error, the caller must call n.release.
-func (n *Node) connect(d Drivers, admit admitFunc) error {
-	n.network.admit = admit
+func (n *Node) connect(d Drivers) error {
+	if leases := n.store.Leases; leases != nil && n.feed.enabled() {
+		n.loop.held = offerLeases(n.feed.feed.Log, n.counters, n.log)
+		leases.ReportTo(n.feed.feed.Log)
+	}
 	natsURL := n.natsServer.clientURL(n.cfg)
-	if err := n.network.open(d, delivery.Node(n.backend.Identity().Origin), natsURL); err != nil {
+	if err := n.network.open(d, n.store, natsURL); err != nil {
 		return err
 	}
 	if n.cfg.OneTime != nil {

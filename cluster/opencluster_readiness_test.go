@@ -205,7 +205,7 @@ func testPeerMetIsNotAlone(t *testing.T) {
 	t.Cleanup(func() { n.Close() })
 	fixtures.Eventually(t, "a peer is met", func() bool {
 		v := n.state.latest()
-		return n.life.isReady() || v != nil && v.metPeer
+		return n.life.isReady() || v != nil && v.MetPeer
 	})
 	r.nodes[0].Close() // perhaps before the transfer, perhaps after it
 	fixtures.Eventually(t, "the join timeout is over", func() bool { return steady()-n.started > 4*cfg.JoinTimeout })

@@ -4,15 +4,19 @@ import (
 	"slices"
 	"testing"
 
+	"rescind/cluster/internal/store"
+
 	"rescind"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 )
 
 var (
-	allWriteModes  = []writeMode{modeDisks, modeNamedDisks, modeSharedLog, modeDatabase, modeParent, modeMemory}
-	modesWithStore = []writeMode{modeDisks, modeNamedDisks, modeSharedLog, modeDatabase, modeParent}
-	allWriteKinds  = []writeKind{logoutWrite, refreshWrite, importWrite, urgentUseWrite, localWrite, announcementWrite}
+	allWriteModes  = append(slices.Clone(modesWithStore), store.ModeMemory)
+	modesWithStore = []store.WriteMode{
+		store.ModeDisks, store.ModeNamedDisks, store.ModeSharedLog, store.ModeDatabase, store.ModeParent,
+	}
+	allWriteKinds = []writeKind{logoutWrite, refreshWrite, importWrite, urgentUseWrite, localWrite, announcementWrite}
 
 	defaultLevels = []ackLevel{{ack: rescind.AckLocal}, {ack: 1}, {ack: rescind.AckMajority}}
 	policyLocal   = []ackLevel{{ack: rescind.AckLocal, isNamed: true}}
@@ -31,7 +35,7 @@ var (
 // planRow states the plan of each combination of its modes, levels and kind.
 type planRow struct {
 	kind     writeKind
-	modes    []writeMode
+	modes    []store.WriteMode
 	levels   []ackLevel
 	awaits   parties
 	isUrgent bool
@@ -43,10 +47,12 @@ func planRows() []planRow {
 		plain  = everyMember | ackQuorum
 		parent = registeredReplicas | leaseHolders | ownReadiness | returningFollowers
 	)
-	withoutDatabase := []writeMode{modeDisks, modeNamedDisks, modeSharedLog, modeMemory}
-	withDisks := []writeMode{modeDisks, modeNamedDisks}
-	withoutDisks := []writeMode{modeSharedLog, modeDatabase, modeParent, modeMemory}
-	memory, database, asParent := []writeMode{modeMemory}, []writeMode{modeDatabase}, []writeMode{modeParent}
+	withoutDatabase := []store.WriteMode{store.ModeDisks, store.ModeNamedDisks, store.ModeSharedLog, store.ModeMemory}
+	withDisks := []store.WriteMode{store.ModeDisks, store.ModeNamedDisks}
+	withoutDisks := []store.WriteMode{store.ModeSharedLog, store.ModeDatabase, store.ModeParent, store.ModeMemory}
+	memory := []store.WriteMode{store.ModeMemory}
+	database := []store.WriteMode{store.ModeDatabase}
+	asParent := []store.WriteMode{store.ModeParent}
 	usualLevels := slices.Concat(defaultLevels, namedOthers)
 	return []planRow{
 		{kind: logoutWrite, modes: withoutDatabase, levels: usualLevels, awaits: plain, isUrgent: true},
@@ -74,16 +80,16 @@ func planRows() []planRow {
 }
 
 func TestThePlanOfEveryWrite(t *testing.T) {
-	quorums := map[writeMode]quorum{
-		modeDisks:      listedDisks,
-		modeNamedDisks: namedMembers,
-		modeSharedLog:  listedMembers,
-		modeDatabase:   listedMembers,
-		modeParent:     listedMembers,
-		modeMemory:     runningReplicas,
+	quorums := map[store.WriteMode]quorum{
+		store.ModeDisks:      listedDisks,
+		store.ModeNamedDisks: namedMembers,
+		store.ModeSharedLog:  listedMembers,
+		store.ModeDatabase:   listedMembers,
+		store.ModeParent:     listedMembers,
+		store.ModeMemory:     runningReplicas,
 	}
 	type write struct {
-		mode  writeMode
+		mode  store.WriteMode
 		level ackLevel
 		kind  writeKind
 	}

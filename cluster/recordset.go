@@ -141,8 +141,15 @@ func (s *recordSet) merge(r rescind.Record) (joined rescind.Record, changed bool
 
 // mergeAll merges records that peers have sent, and returns how many of them changed the set.
 func (s *recordSet) mergeAll(records []rescind.Record) (changed int) {
-	s.state.backend.noteReceived(records)
+	s.noteReceived(records)
 	return s.mergeStored(records)
+}
+
+// noteReceived passes a peer's records to a store that writes them later if their author does not.
+func (s *recordSet) noteReceived(records []rescind.Record) {
+	if registry := s.state.store.Registry; registry != nil {
+		registry.Expect(records)
+	}
 }
 
 // mergeStored is like mergeAll, for records that come from this node's store.
@@ -173,7 +180,7 @@ func (s *recordSet) mergeStored(records []rescind.Record) (changed int) {
 // records by comparing its set with a peer's (anti-entropy). It skips expired records, which a member with a slow clock
 // may still hold.
 func (s *recordSet) mergeRepairs(records []rescind.Record, feed *followerFeed) {
-	s.state.backend.noteReceived(records)
+	s.noteReceived(records)
 	now, trusted := s.state.expiryTime()
 	for _, r := range records {
 		if trusted && r.Lapsed(now) {

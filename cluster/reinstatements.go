@@ -88,9 +88,9 @@ func (k *liftKeeper) lagBehindAll() (lag time.Duration, known bool) {
 		return 0, false
 	}
 	v := k.state.latest()
-	for _, m := range v.members {
-		if k.state.backend.counts(m) {
-			lag, known = max(lag, m.Staleness+steady()-v.at), known && m.Known
+	for _, m := range v.Members {
+		if k.state.counts(m) {
+			lag, known = max(lag, m.Staleness+steady()-v.At), known && m.Known
 		}
 	}
 	return lag, known

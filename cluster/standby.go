@@ -17,6 +17,24 @@ import (
 //   - In memory, a slow heartbeat goes over gossip alone. If it goes missing, the receivers ask for fast ones, which
 //     use both.
 
+// soleTransport returns the transport that suffices for a message, or nil. A large fleet prefers NATS, where one
+// message replaces a datagram to each replica. A record that the core repeats uses both transports.
+func (l *loop) soleTransport(out gossip.Outgoing) delivery.Transport {
+	b, isBatch := out.Message.Body.(*gossip.Batch)
+	isNewRecord := isBatch && out.To == 0 && b.Last() > l.lastBroadcast
+	if isNewRecord {
+		l.lastBroadcast = b.Last()
+	}
+
+	switch isQuiet := l.state.isQuiet(); {
+	case !isQuiet && l.gossipSuffices(out):
+		return l.network.memberlist
+	case isQuiet && isNewRecord && l.network.hasBoth() && l.network.nats.Status().Connected:
+		return l.network.nats
+	}
+	return nil
+}
+
 // gossipSuffices reports whether the message is a broadcast that may skip NATS.
 func (l *loop) gossipSuffices(out gossip.Outgoing) bool {
 	if out.To != 0 || !l.natsIsStandby {

@@ -120,7 +120,7 @@ func TestAnAcknowledgementFollowsItsBatchOntoNATS(t *testing.T) {
 func TestABacklogUsesBothTransports(t *testing.T) {
 	members := []gossip.Member{{Origin: 1, Alive: true}, {Origin: 2, Alive: true}, {Origin: 3}}
 	l := &loop{state: new(nodeState), writer: new(writer), natsIsStandby: true, hasExpedited: true}
-	l.state.publish(&view{members: members})
+	l.state.publish(&view{Members: members})
 	l.writer.acks.Enter(&ackWaiter{start: time.Now()}, 100)
 	l.writer.acks.Acked(gossip.PeerAck{Origin: 1, Seq: 60}, telemetry.NewHistogram(ackWindowBounds))
 	l.writer.acks.Acked(gossip.PeerAck{Origin: 2, Seq: 50}, telemetry.NewHistogram(ackWindowBounds))

@@ -29,7 +29,7 @@ func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ac
 		receipt, err = n.suspensions.decide(ctx, s.Key().Issuer, request, ack)
 	}
 	n.counters.countRevokeError(err)
-	receipt.Warnings = slices.Concat(s.Key().Warnings(), receipt.Warnings, n.backend.restartWarnings("suspension"))
+	receipt.Warnings = slices.Concat(s.Key().Warnings(), receipt.Warnings, n.restartWarnings("suspension"))
 	return receipt, err
 }
 
@@ -137,7 +137,7 @@ func (s *suspender) outdatedNodes() (found NotEnforcing) {
 	if v == nil {
 		return found
 	}
-	for _, m := range v.members {
+	for _, m := range v.Members {
 		if m.FeedsOutdated && !s.state.hasLeftForGood(m) {
 			found.Followers = append(found.Followers, "feed readers of the member "+m.Name)
 		}

@@ -345,7 +345,7 @@ func TestFormerMembersOfAStoreDoNotCount(t *testing.T) {
 		// Until then, a relays their last heartbeats, and they would return to it as present members.
 		fixtures.Eventually(t, "both are unreachable", func() bool { return liveMembers(a) == 0 })
 		replica := openReplica(t, Config{Name: "replica", Gossip: joining(a.GossipAddr())})
-		fixtures.Eventually(t, "a majority", func() bool { return replica.state.latest().count.Majority })
+		fixtures.Eventually(t, "a majority", func() bool { return replica.state.latest().Count.Majority })
 		a.Close()
 		a = startNode(t, patient(member("a", replica.GossipAddr())))
 		fixtures.Eventually(t, "a staleness bound", func() bool { return a.Staleness().Known })

@@ -67,11 +67,11 @@ func testOnlyAnUnknownOriginHurriesTheHeartbeats(t *testing.T) {
 	n := r.nodes[0]
 	known := r.revoke(1, "known", rescind.AckAll).Version
 	_ = n.WaitFor(t.Context(), known+"0")
-	if memoryOf(n).needsTightBound() {
+	if n.pace.needsTightBound() {
 		t.Error("the version of a member keeps heartbeats fast")
 	}
 	_ = n.WaitFor(t.Context(), forgottenVersion)
-	if !memoryOf(n).needsTightBound() {
+	if !n.pace.needsTightBound() {
 		t.Error("the version of an unknown origin leaves heartbeats slow")
 	}
 }

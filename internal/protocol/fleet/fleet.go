@@ -7,9 +7,9 @@
 //
 // Three packages each play a part:
 //
-//	internal/storage/sqllog  counts the registrations, and reads all of them only for a logout (largefleet.go)
-//	gossip                   stops the heartbeats, and resumes them for members that need them (quiet.go)
-//	cluster                  connects the two, and reports the fleet's status (database_fleet.go)
+//	internal/storage/sqllog    counts the registrations, and reads all of them only for a logout (largefleet.go)
+//	gossip                     stops the heartbeats, and resumes them for members that need them (quiet.go)
+//	cluster/internal/database  connects the two, and reports the fleet's status (fleet.go)
 package fleet
 
 import (
