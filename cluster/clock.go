@@ -90,5 +90,5 @@ func (s *nodeState) expiryClock() (c durable.Clock, trusted bool) {
 	if v == nil || !v.expiryTrusted {
 		return c, false
 	}
-	return durable.Clock{Confirmed: v.expiryTime, Trials: string(v.clockTrials.Encode())}, true
+	return durable.Clock{ExpiryTime: v.expiryTime, Trials: string(v.clockTrials.Encode())}, true
 }

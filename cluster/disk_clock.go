@@ -19,7 +19,7 @@ type diskClock struct{ durable.Clock }
 // The parameter elapsed is how long the node has run since the previous call. advance returns the time up to which the
 // disk may delete expired records, or 0 if the disk must delete nothing.
 func (c *diskClock) advance(expiryTime rescind.Millis, elapsed time.Duration) (cutoff rescind.Millis) {
-	c.Confirmed = expiryTime
+	c.ExpiryTime = expiryTime
 	c.Waiting = min(c.Waiting, expiryTime) // c.Waiting is the next cutoff. It follows a clock that was set back.
 	c.Waited += min(elapsed, 2*dropEvery)
 	if c.Waited < diskLag {

@@ -29,7 +29,7 @@ func TestDiskDropsLater(t *testing.T) {
 		t.Errorf("the disk is %v behind memory", lag)
 	}
 	for range 5 { // each start continues where the last process run ended
-		c = diskClock{durable.Clock{Confirmed: c.Confirmed, Waiting: c.Waiting, Waited: c.Waited}}
+		c = diskClock{durable.Clock{ExpiryTime: c.ExpiryTime, Waiting: c.Waiting, Waited: c.Waited}}
 		at, _ = run(&c, at, time.Hour)
 	}
 	before := at

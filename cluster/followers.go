@@ -52,7 +52,7 @@ func newFollowerFeed(n *Node) *followerFeed {
 	if f.cfg.Followers != nil {
 		f.limits, _ = f.cfg.Followers.Resolved() // Config.checkFollowers has already rejected invalid limits.
 		f.feed = follow.NewFeed(follow.FeedConfig{
-			Name: f.cfg.Name, Tell: f.heartbeat, Set: f.set, LegacyKey: f.set.LegacyKey, Snapshots: f.limits.Snapshots,
+			Name: f.cfg.Name, State: f.heartbeat, Set: f.set, LegacyKey: f.set.LegacyKey, Snapshots: f.limits.Snapshots,
 			IsForReaders: f.set.IsForReaders,
 		})
 	}
@@ -194,13 +194,13 @@ func hashOf(s string) uint64 {
 }
 
 // heartbeat returns this node's staleness bound, expiry time and member list for the next heartbeat to its followers.
-func (f *followerFeed) heartbeat() (report follow.Told) {
+func (f *followerFeed) heartbeat() (report follow.ParentState) {
 	lag := f.state.lagAt(steady())
 	report.Known, report.Bound = lag.IsKnown && f.backend.answersChecks(), lag.Bound
 	outOfTouch := max(lag.OutOfTouch-f.backend.followersGrace(), 0)
 	report.Excused = max(lag.Bound-outOfTouch, 0)
 	if at, trusted := f.state.expiryTime(); trusted {
-		report.Lapsing = at
+		report.ExpiryTime = at
 	}
 	report.Members, report.Kind = f.backend.memberList()
 	report.LogoutsOnly = f.limits.LogoutsOnly

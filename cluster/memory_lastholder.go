@@ -89,7 +89,7 @@ func (m *memoryBackend) awaitSuccessor(ctx context.Context) succession {
 				case *gossip.Leave:
 					known[message.From], hasLeft[message.From] = noSuccessor, true
 				case *gossip.Heartbeat:
-					if !hasLeft[message.From] && (now-leftAt > inFlightFor || slices.ContainsFunc(b.Views, reportsLeave)) {
+					if !hasLeft[message.From] && (now-leftAt > inFlightFor || slices.ContainsFunc(b.Vector, reportsLeave)) {
 						known[message.From] = successionOf(b, held, m.network.self)
 					}
 				}
@@ -119,7 +119,7 @@ func successionOf(b *gossip.Heartbeat, held []gossip.StreamProgress, self gossip
 		return h.Origin == self && h.At.Seq > 0
 	})
 	isWholeVector := b.UpTo == 0 && !b.Living
-	hasMet := slices.ContainsFunc(b.Views, func(v gossip.VectorEntry) bool { return v.Origin == self })
+	hasMet := slices.ContainsFunc(b.Vector, func(v gossip.VectorEntry) bool { return v.Origin == self })
 	isBehind := func(v gossip.VectorEntry) bool {
 		return slices.ContainsFunc(held, func(h gossip.StreamProgress) bool {
 			return h.Origin == v.Origin && h.At.Seq > 0 && v.At.Before(h.At)
@@ -128,7 +128,7 @@ func successionOf(b *gossip.Heartbeat, held []gossip.StreamProgress, self gossip
 	switch {
 	case b.ListStart == 0:
 		return noSuccessor
-	case hasWritten && isWholeVector && !hasMet, slices.ContainsFunc(b.Views, isBehind):
+	case hasWritten && isWholeVector && !hasMet, slices.ContainsFunc(b.Vector, isBehind):
 		return partialSuccessor
 	}
 	return fullSuccessor

@@ -37,7 +37,7 @@ func testRogueMessageStopsNobody(t *testing.T) {
 	for _, m := range []gossip.Message{
 		{From: gossip.Origin(victim.Origin), Epoch: huge, Body: &gossip.Leave{}},
 		{From: gossip.Origin(victim.Origin), Epoch: victim.Epoch, Body: &gossip.Leave{}},
-		{From: gossip.Origin(rogue.Origin()), Epoch: 1, Body: &gossip.Heartbeat{N: 1, Name: "rogue", Views: views}},
+		{From: gossip.Origin(rogue.Origin()), Epoch: 1, Body: &gossip.Heartbeat{N: 1, Name: "rogue", Vector: views}},
 	} {
 		m.Clock = rescind.MillisOf(time.Now())
 		m.Sign(rogue)

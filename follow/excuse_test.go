@@ -10,12 +10,13 @@ import (
 	"rescind/internal/protocol/progress"
 )
 
-var inRollCall = Told{Known: true, Bound: time.Minute, Excused: time.Minute - time.Second}
+var inRollCall = ParentState{Known: true, Bound: time.Minute, Excused: time.Minute - time.Second}
 
 func TestAnExcuseDatesTheContactAndLeavesTheBoundTrue(t *testing.T) {
 	c := NewChild(ChildConfig{Name: "c", Instance: 1})
 	c.Connected(at(0))
-	for _, f := range []Frame{&Cluster{}, &Welcome{Version: Version}, &Mark{Loaded: true}, &Echo{N: 1, Told: inRollCall}} {
+	frames := []Frame{&Cluster{}, &Welcome{Version: Version}, &Mark{Loaded: true}, &Echo{N: 1, ParentState: inRollCall}}
+	for _, f := range frames {
 		if err := c.Step(at(0), f); err != nil {
 			t.Fatal(err)
 		}
@@ -28,7 +29,7 @@ func TestAnExcuseDatesTheContactAndLeavesTheBoundTrue(t *testing.T) {
 }
 
 func TestAnExcuseIsAPartOfTheBound(t *testing.T) {
-	echo := &Echo{N: 1, Told: inRollCall}
+	echo := &Echo{N: 1, ParentState: inRollCall}
 	if got, err := Decode(Append(nil, echo)); err != nil || !reflect.DeepEqual(got, echo) {
 		t.Errorf("got %+v and %v, want %+v", got, err, echo)
 	}
@@ -46,7 +47,7 @@ func TestAChildAsksForAnExcuseAndGetsIt(t *testing.T) {
 		t.Errorf("the child offers version %d, and a parent of release 0.14 needs 10", hello.Newest)
 	}
 
-	feed := NewFeed(FeedConfig{Set: filter.New(filter.Options{}), Tell: func() Told { return inRollCall }})
+	feed := NewFeed(FeedConfig{Set: filter.New(filter.Options{}), State: func() ParentState { return inRollCall }})
 	feed.Publish([]progress.Stream{{Origin: 1, At: progress.Position{Epoch: 1}, Based: true}}, true)
 	p := NewParent(feed)
 	defer p.Close()

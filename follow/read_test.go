@@ -17,8 +17,8 @@ import (
 // more memory than a part for each.
 func TestReadInParts(t *testing.T) {
 	f := NewFeed(FeedConfig{
-		Tell: func() Told { return Told{} },
-		Set:  newSet(),
+		State: func() ParentState { return ParentState{} },
+		Set:   newSet(),
 	})
 	f.Publish([]progress.Stream{{Origin: 1, At: progress.Position{Epoch: 1}, Based: true}}, true)
 	read := func(after string) *Reading {
@@ -57,8 +57,8 @@ func TestReadInParts(t *testing.T) {
 func TestReadHoldsWhatItsBoundSpeaksOf(t *testing.T) {
 	var f *Feed
 	f = NewFeed(FeedConfig{
-		Tell: func() Told { f.Append(rescind.Record{ExpiresAt: rescind.Ever}); return Told{Known: true} },
-		Set:  newSet(),
+		State: func() ParentState { f.Append(rescind.Record{ExpiresAt: rescind.Ever}); return ParentState{Known: true} },
+		Set:   newSet(),
 	})
 	f.Publish(nil, true)
 	all, err := f.Read(t.Context(), "")
@@ -81,8 +81,8 @@ func TestReadHoldsWhatItsBoundSpeaksOf(t *testing.T) {
 func TestReadersAskSeldomUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := NewFeed(FeedConfig{
-			Tell: func() Told { return Told{} },
-			Set:  newSet(),
+			State: func() ParentState { return ParentState{} },
+			Set:   newSet(),
 		})
 		f.Publish(nil, true)
 		read := func(after string) string {

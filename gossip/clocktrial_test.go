@@ -26,7 +26,7 @@ func (r *restarter) run(t *testing.T, d time.Duration, during func(*Core, time.D
 		t.Fatal(err)
 	}
 	boot := 7 * time.Second // Each run has its own monotonic clock.
-	core := New(Config{Origin: 1, Epoch: 1, Confirmed: r.confirmed, ClockTrials: trials}, boot, r.wall)
+	core := New(Config{Origin: 1, Epoch: 1, ExpiryTime: r.confirmed, ClockTrials: trials}, boot, r.wall)
 	for now := boot + time.Minute; now <= boot+d; now += time.Minute {
 		r.wall = r.wall.Add(time.Minute)
 		if during != nil {

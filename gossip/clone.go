@@ -119,7 +119,7 @@ func (d *cloneDetector) verdict(now time.Duration) (running, final bool) {
 // than the message header does. The heartbeat is signed, so only the holder of the sender's key can set the marker.
 func announcesClone(m Message) bool {
 	b, ok := m.Body.(*Heartbeat)
-	return ok && slices.ContainsFunc(b.Views, func(v VectorEntry) bool {
+	return ok && slices.ContainsFunc(b.Vector, func(v VectorEntry) bool {
 		return v.Origin == m.From && v.At.Epoch > m.Epoch
 	})
 }

@@ -47,13 +47,13 @@ func TestCopyOfADataDirIsNoticed(t *testing.T) {
 		"a batch of a later epoch":  {Message{From: 2, Epoch: 21, Body: &Batch{First: 1, Head: 1}}, false},
 		"an epoch without a next":   {Message{From: 2, Epoch: 1<<64 - 2, Body: &Heartbeat{N: 1}}, false},
 		"a later epoch has left":    {Message{From: 2, Epoch: 21, Body: &Leave{}}, true},
-		"others know a later epoch": {Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Views: []VectorEntry{
+		"others know a later epoch": {Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Vector: []VectorEntry{
 			{Origin: 2, At: pos(1<<62, 3), Past: pos(1<<61, 1), Based: true, Left: true}}}}, false},
 		"others have what we had": {Message{
-			From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Views: []VectorEntry{{Origin: 2, At: pos(20, 3)}}},
+			From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Vector: []VectorEntry{{Origin: 2, At: pos(20, 3)}}},
 		}, false},
 		"others have more": {Message{
-			From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Views: []VectorEntry{{Origin: 2, At: pos(20, 4)}}},
+			From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Vector: []VectorEntry{{Origin: 2, At: pos(20, 4)}}},
 		}, false},
 	} {
 		core := New(Config{Origin: 2, Epoch: 20}, 1, 0)

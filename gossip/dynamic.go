@@ -221,7 +221,7 @@ func (d *dynamicMembership) fillVector(now time.Duration, receiver Origin, b *He
 	if receiver == 0 {
 		d.advertiser.fillBroadcast(now, b)
 	} else {
-		b.Views = d.vector(now) // send the whole vector, so a joining node need not wait for several heartbeats
+		b.Vector = d.vector(now) // send the whole vector, so a joining node need not wait for several heartbeats
 	}
 }
 
@@ -245,7 +245,7 @@ func (d *dynamicMembership) checkOwnRollback(now time.Duration, b *Heartbeat) {
 	showsLoss := func(v VectorEntry) bool {
 		return v.Origin == c.cfg.Origin && c.previous.Before(priorEpochsIn(v, c.cfg.Epoch))
 	}
-	if !c.readiness.hasCaughtUp() && !d.rolledBack && slices.ContainsFunc(b.Views, showsLoss) {
+	if !c.readiness.hasCaughtUp() && !d.rolledBack && slices.ContainsFunc(b.Vector, showsLoss) {
 		d.rolledBack = true
 		c.antiEntropy.requireVerification(now)
 	}
@@ -257,8 +257,8 @@ func (d *dynamicMembership) observeHeartbeat(now time.Duration, p *peer, b recei
 	d.checkOwnRollback(now, b.Heartbeat)
 	d.retireFormer(now, p, b.Heartbeat)
 	switch {
-	case b.Roll != nil:
-		d.staticNames, _ = b.Roll.Lists()
+	case b.MemberConfig != nil:
+		d.staticNames, _ = b.MemberConfig.Lists()
 		d.staticAt = now
 	case b.isRecent():
 		d.cluster.observe(now, p.name, b.Founder)
@@ -417,7 +417,7 @@ func (d *dynamicMembership) stalenessBy(
 
 func (d *dynamicMembership) restore(now time.Duration, o Origin, at Position, s StoredPeer) {
 	if s.Fate == Left {
-		seenAt := now - s.silence(d.core.cfg.Confirmed)
+		seenAt := now - s.silence(d.core.cfg.ExpiryTime)
 		d.peers.bury(o, tombstone{at: at, seenAt: seenAt, name: s.Name, left: true, leave: s.leave()})
 	} else if p := d.peers.restore(now, o, at, s); p != nil && s.Fate == Removed {
 		p.liveness.remove()

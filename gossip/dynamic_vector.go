@@ -15,7 +15,7 @@ const (
 // vectorAdvertiser chooses the entries of the version vector that the heartbeats of a dynamic cluster carry.
 //
 // It guarantees that a periodic heartbeat fits in a datagram, and that every peer still learns every entry. If there
-// are more than Config.HeartbeatViews entries, they are sorted by origin and each heartbeat carries the next range,
+// are more than Config.HeartbeatEntries entries, they are sorted by origin and each heartbeat carries the next range,
 // wrapping around at the end. A node's traffic then grows linearly with the number of members, not quadratically.
 //
 // This rotation omits the entries of members that have left. Three kinds of peers need those entries, and get them
@@ -35,14 +35,14 @@ type vectorAdvertiser struct {
 // fillBroadcast sets the version vector entries of a periodic heartbeat. They are this node's own entry, the entries of
 // the next range of origins, and some entries of departed members that a peer still considers active.
 func (a *vectorAdvertiser) fillBroadcast(now time.Duration, b *Heartbeat) {
-	most := a.core.cfg.HeartbeatViews
+	most := a.core.cfg.HeartbeatEntries
 	ended := a.endedToReannounce(now, max(1, most/4))
 	if b.Living = a.omitsEnded(); b.Living {
 		a.upTo = a.fillRange(b, a.activeEntries(now), a.upTo, max(1, most-len(ended)))
 	} else {
 		a.upTo = a.fillRange(b, a.entries(now), a.upTo, most)
 	}
-	b.Views = append(b.Views, ended...)
+	b.Vector = append(b.Vector, ended...)
 }
 
 // fillRange sets b's version vector to this node's own entry plus a range of at most maxEntries of the given entries,
@@ -52,18 +52,18 @@ func (a *vectorAdvertiser) fillBroadcast(now time.Duration, b *Heartbeat) {
 // fillRange returns the last origin in the range. If all entries fit, it returns 0 and leaves b.After and b.UpTo at 0.
 // Those zero values mean that b covers all origins.
 func (a *vectorAdvertiser) fillRange(b *Heartbeat, entries []VectorEntry, startAfter Origin, maxEntries int) Origin {
-	b.Views = []VectorEntry{a.core.ownEntry()}
+	b.Vector = []VectorEntry{a.core.ownEntry()}
 	if len(entries) <= maxEntries {
-		b.Views = append(b.Views, entries...)
+		b.Vector = append(b.Vector, entries...)
 		return 0
 	}
 	first, _ := slices.BinarySearchFunc(entries, startAfter+1, func(v VectorEntry, o Origin) int {
 		return cmp.Compare(v.Origin, o)
 	})
 	for i := range maxEntries {
-		b.Views = append(b.Views, entries[(first+i)%len(entries)])
+		b.Vector = append(b.Vector, entries[(first+i)%len(entries)])
 	}
-	b.After, b.UpTo = startAfter, b.Views[maxEntries].Origin
+	b.After, b.UpTo = startAfter, b.Vector[maxEntries].Origin
 	return b.UpTo
 }
 
@@ -71,7 +71,7 @@ func (a *vectorAdvertiser) fillRange(b *Heartbeat, entries []VectorEntry, startA
 // version vector does not fit in one heartbeat.
 func (a *vectorAdvertiser) omitsEnded() bool {
 	peers, departed := a.peers.all(), a.peers.allDeparted()
-	if len(peers)+len(departed) <= a.core.cfg.HeartbeatViews {
+	if len(peers)+len(departed) <= a.core.cfg.HeartbeatEntries {
 		return false
 	}
 	return len(departed) > 0 || slices.ContainsFunc(peers, (*peer).hasEnded)
@@ -138,8 +138,8 @@ func (a *vectorAdvertiser) guide(now time.Duration) {
 			return // the next call continues with p
 		}
 		b := c.heartbeats.next(now)
-		p.current.dynamic.guideUpTo = a.fillRange(b, entries, p.current.dynamic.guideUpTo, c.cfg.HeartbeatViews)
-		p.current.dynamic.guideOwed -= len(b.Views)
+		p.current.dynamic.guideUpTo = a.fillRange(b, entries, p.current.dynamic.guideUpTo, c.cfg.HeartbeatEntries)
+		p.current.dynamic.guideOwed -= len(b.Vector)
 		a.guided = p.origin
 		c.out.sendTo(p.origin, b)
 	}

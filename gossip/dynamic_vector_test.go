@@ -7,7 +7,7 @@ import (
 
 func TestRotationCoversEveryStream(t *testing.T) {
 	const streams, perHeartbeat = 10, 4
-	cfg := Config{Origin: 99, Epoch: 1, ForgetAfter: time.Hour, HeartbeatViews: perHeartbeat}
+	cfg := Config{Origin: 99, Epoch: 1, ForgetAfter: time.Hour, HeartbeatEntries: perHeartbeat}
 	cfg.Watermarks = map[Origin]Position{}
 	for o := range Origin(streams) {
 		cfg.Watermarks[o+1] = pos(1, 1)
@@ -18,10 +18,10 @@ func TestRotationCoversEveryStream(t *testing.T) {
 	for range streams {
 		b := &Heartbeat{}
 		c.membership.fillVector(0, 0, b)
-		if len(b.Views) != 1+perHeartbeat || b.Views[0].Origin != cfg.Origin {
-			t.Fatalf("a heartbeat carries %+v", b.Views)
+		if len(b.Vector) != 1+perHeartbeat || b.Vector[0].Origin != cfg.Origin {
+			t.Fatalf("a heartbeat carries %+v", b.Vector)
 		}
-		for _, v := range b.Views[1:] {
+		for _, v := range b.Vector[1:] {
 			seen[v.Origin] = covers(b, v.Origin)
 		}
 		if coverage.observe(b, true); coverage.isFull() {

@@ -138,7 +138,8 @@ func (e *expiryClock) trials(now time.Duration) ClockTrials {
 //
 // trusted is false until this node has caught up with a member or bootstrapped the cluster. It is also false while the
 // clocks of most members contradict this node's wall clock. While trusted is false, the caller must not delete records.
-// While it is true, the caller stores the time at intervals, and passes it to the next process run as Config.Confirmed.
+// While it is true, the caller stores the time at intervals, and passes it to the next process run as
+// Config.ExpiryTime.
 func (c *Core) ExpiryTime(now time.Duration) (at rescind.Millis, trusted bool) {
 	return c.expiry.at(now, c.wall.offset), c.readiness.isInformed() && !c.wall.isOff(now)
 }

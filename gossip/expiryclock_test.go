@@ -46,7 +46,7 @@ func TestExpiryClock(t *testing.T) {
 			{time.Minute, -day}, {2 * time.Minute, 0}, {62 * time.Minute, 0},
 		}, 0},
 	} {
-		core := New(Config{Origin: 1, Epoch: 1, Confirmed: wall(0)}, 0, wall(0))
+		core := New(Config{Origin: 1, Epoch: 1, ExpiryTime: wall(0)}, 0, wall(0))
 		for _, r := range c.readings {
 			core.Tick(r.at, wall(r.at+r.ahead))
 		}
@@ -64,7 +64,7 @@ func TestExpiryClockAfterAStart(t *testing.T) {
 	for name, confirmed := range map[string]rescind.Millis{
 		"off for three days": now.Add(-72 * time.Hour), "a new folder": 0,
 	} {
-		core := New(Config{Origin: 1, Epoch: 1, Confirmed: confirmed}, 0, now)
+		core := New(Config{Origin: 1, Epoch: 1, ExpiryTime: confirmed}, 0, now)
 		core.Tick(59*time.Minute, now.Add(59*time.Minute))
 		if at, _ := core.ExpiryTime(59 * time.Minute); at != confirmed.Add(59*time.Minute) {
 			t.Errorf("%s: within the hour records lapse at %v", name, at.Time())
@@ -75,7 +75,7 @@ func TestExpiryClockAfterAStart(t *testing.T) {
 		}
 	}
 	// A wrong clock was trusted, and was corrected while the node was off.
-	core := New(Config{Origin: 1, Epoch: 1, Confirmed: now.Add(72 * time.Hour)}, 0, now)
+	core := New(Config{Origin: 1, Epoch: 1, ExpiryTime: now.Add(72 * time.Hour)}, 0, now)
 	if at, _ := core.ExpiryTime(0); at != now {
 		t.Errorf("a folder whose clock was ahead: records lapse at %v", at.Time())
 	}

@@ -22,7 +22,7 @@ func TestOnlyRecentHeartbeatsOfThisEpochAreEchoed(t *testing.T) {
 		{"no echo", 20, 0, false},
 		{"an earlier epoch", 19, 300, false},
 	} {
-		sent, ok := h.echoed(&Heartbeat{Views: []VectorEntry{{Origin: 9, At: pos(tc.epoch, 0), Echo: tc.n}}})
+		sent, ok := h.echoed(&Heartbeat{Vector: []VectorEntry{{Origin: 9, At: pos(tc.epoch, 0), Echo: tc.n}}})
 		if ok != tc.want || ok && sent != time.Duration(tc.n)*time.Second {
 			t.Errorf("%s: echoed returned %v, %v", tc.name, sent, ok)
 		}

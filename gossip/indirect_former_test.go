@@ -112,7 +112,7 @@ func TestFullTableTakesOnlyAMemberThatStoppedLater(t *testing.T) {
 		VectorEntry{Origin: earlier, At: pos(5, 1), Age: 4 * time.Hour},
 		VectorEntry{Origin: together, At: pos(5, 1), Age: 3*time.Hour - HeartbeatEvery},
 		VectorEntry{Origin: later, At: pos(5, 1), Age: 2 * time.Hour})
-	c.Step(now, Message{From: 3, Epoch: 5, Body: &Heartbeat{N: 1, Views: views}})
+	c.Step(now, Message{From: 3, Epoch: 5, Body: &Heartbeat{N: 1, Vector: views}})
 	for _, o := range []Origin{later, together, earlier} {
 		if isTracked := c.peers.get(o) != nil; isTracked != (o == later) {
 			t.Errorf("member %d is tracked: %v", o, isTracked)

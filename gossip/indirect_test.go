@@ -101,7 +101,7 @@ func TestEpochByIndirectReport(t *testing.T) {
 			Message{
 				From:  3,
 				Epoch: 5,
-				Body:  &Heartbeat{N: uint64(now), Head: 2, Views: []VectorEntry{{Origin: 9, At: pos(20, 0), Echo: echo}}},
+				Body:  &Heartbeat{N: uint64(now), Head: 2, Vector: []VectorEntry{{Origin: 9, At: pos(20, 0), Echo: echo}}},
 			},
 		)
 	}
@@ -124,7 +124,7 @@ func TestEpochByIndirectReport(t *testing.T) {
 	}
 
 	// A report cannot change an epoch that the member itself has confirmed.
-	c.Step(2*time.Second, Message{From: 4, Epoch: 5, Body: &Heartbeat{N: 1, Views: []VectorEntry{
+	c.Step(2*time.Second, Message{From: 4, Epoch: 5, Body: &Heartbeat{N: 1, Vector: []VectorEntry{
 		{Origin: 3, At: pos(1<<62, 1<<60), Past: pos(1<<61, 1), Based: true, Left: true}}}})
 	if h := heldOf(t, c, 3); h.At.Epoch != 5 {
 		t.Errorf("after another's word: %+v", h)
@@ -142,7 +142,7 @@ func invention() Message {
 	for o := range Origin(8) {
 		views = append(views, VectorEntry{Origin: 100 + o, At: pos(5, 1)})
 	}
-	return Message{From: 3, Epoch: 5, Body: &Heartbeat{N: 1, Views: views}}
+	return Message{From: 3, Epoch: 5, Body: &Heartbeat{N: 1, Vector: views}}
 }
 
 // TestMembersDisplaceTheInvented checks that a node with a signed heartbeat displaces peers that were only reported.

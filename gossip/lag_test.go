@@ -23,7 +23,7 @@ func TestLags(t *testing.T) {
 		r := newReplayRig(time.Hour)
 		c.said.Origin = 2
 		r.say(2, 0, &Heartbeat{N: 100, Name: "two", Head: 10})
-		r.say(1, 0, &Heartbeat{N: 1, Name: "one", Views: []VectorEntry{c.said}})
+		r.say(1, 0, &Heartbeat{N: 1, Name: "one", Vector: []VectorEntry{c.said}})
 		if got := r.Lags(r.Members(r.now))[1]; !slices.Equal(got, c.want) {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}

@@ -125,7 +125,7 @@ func (a *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
 		return true
 	}
 	key := a.macKey(p)
-	if key != nil && slices.Contains(b.Codes, key.BatchMAC(a.hasher.Sum(m.From, m.Epoch, b))) {
+	if key != nil && slices.Contains(b.MACs, key.BatchMAC(a.hasher.Sum(m.From, m.Epoch, b))) {
 		return true
 	}
 
@@ -133,7 +133,7 @@ func (a *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
 	isRecent := b.Last() > p.current.claims.latestHeartbeat().Head
 
 	// A writer to the shared log counts the other writers before it has admitted them, and drops them if it falls quiet.
-	shouldHaveMAC := p.current.echo.coversUs() && !p.usesSharedLog() && len(b.Codes) < wire.MaxBatchMACs
+	shouldHaveMAC := p.current.echo.coversUs() && !p.usesSharedLog() && len(b.MACs) < wire.MaxBatchMACs
 	if isRecent && shouldHaveMAC {
 		a.refused.Numbers++
 	}

@@ -72,8 +72,8 @@ func TestForgedBatch(t *testing.T) {
 		"other records":  func(_ *Message, b *Batch) { b.Records = freshRecords(9, 1) },
 		"another number": func(_ *Message, b *Batch) { b.First++ },
 		"another length": func(_ *Message, b *Batch) { b.Head += 5 },
-		"without codes":  func(_ *Message, b *Batch) { b.Codes = nil },
-		"other codes":    func(_ *Message, b *Batch) { b.Codes = make([]uint64, 20) },
+		"without codes":  func(_ *Message, b *Batch) { b.MACs = nil },
+		"other codes":    func(_ *Message, b *Batch) { b.MACs = make([]uint64, 20) },
 	} {
 		refused, body := b.refused.Numbers, *sent.Body.(*Batch)
 		m := sent
@@ -96,7 +96,7 @@ func TestAnOvertakenBatchWithoutAMACIsNoForgery(t *testing.T) {
 	a.Ready(2 * time.Second)
 	a.Propose(freshRecords(0, 1))
 	early := a.Ready(2 * time.Second).Send[0].Message
-	early.Body.(*Batch).Codes = nil
+	early.Body.(*Batch).MACs = nil
 
 	a.Tick(3*time.Second, 0)
 	for _, out := range a.Ready(3 * time.Second).Send {
@@ -144,7 +144,7 @@ func TestAnswersOfThirdMembers(t *testing.T) {
 	hear := func(n uint64) {
 		c.Step(now, Message{From: 3, Epoch: 5, Body: &Heartbeat{N: n, Head: 2}})
 		claims := VectorEntry{Origin: 3, At: pos(5, 7), Based: true}
-		c.Step(now, Message{From: 4, Epoch: 5, Body: &Heartbeat{N: n, Views: []VectorEntry{claims}}})
+		c.Step(now, Message{From: 4, Epoch: 5, Body: &Heartbeat{N: n, Vector: []VectorEntry{claims}}})
 	}
 	hear(1)
 	p := c.peers.get(3)

@@ -12,7 +12,7 @@ import (
 func TestNoMemberIsNameless(t *testing.T) {
 	c := New(Config{Origin: 1, Epoch: 9, ForgetAfter: time.Hour, Watermarks: map[Origin]Position{2: pos(5, 3)}}, 0, 0)
 	c.Step(0, Message{
-		From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Views: []VectorEntry{{Origin: 4, At: pos(7, 1), Based: true}}},
+		From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Vector: []VectorEntry{{Origin: 4, At: pos(7, 1), Based: true}}},
 	})
 	names := map[Origin]string{}
 	for _, m := range c.Members(0) {
@@ -55,7 +55,7 @@ func TestRemovedMember(t *testing.T) {
 	cfg.Notes = c.Ready(now).Commit.Notes
 	for _, life := range []string{"the same life", "the next life"} {
 		indirect := VectorEntry{Origin: 2, At: pos(5, 3), Based: true, Counts: true, Age: 2 * time.Second}
-		c.Step(now, Message{From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Views: []VectorEntry{indirect}}})
+		c.Step(now, Message{From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Vector: []VectorEntry{indirect}}})
 		if c.Step(now, beat(2, time.Second)); listed() {
 			t.Errorf("in %s, hearsay or a replay lists it again", life)
 		}

@@ -37,9 +37,9 @@ type MemberConfigState struct {
 	Configured []string `json:"configured"`
 	Requested  bool     `json:"requested,omitempty"`
 
-	// Whole is true if the data directory is intact: it holds every record that this member has ever acknowledged. That
+	// Intact is true if the data directory holds every record that this member has ever acknowledged. That
 	// includes records acknowledged by earlier data directories that used the same member name.
-	Whole bool `json:"whole"`
+	Intact bool `json:"whole"`
 
 	// Opened is true if the data directory holds records that were stored while the node used dynamic membership.
 	Opened bool `json:"opened,omitempty"`

@@ -58,7 +58,7 @@ func (m *mixedCluster) start(inMemory bool) mixedNode {
 // restart starts a stopped node from what it has committed.
 func (m *mixedCluster) restart(n mixedNode) mixedNode {
 	n.disk.Epoch++
-	if n.disk.Confirmed = m.wall(); n.disk.Store != nil {
+	if n.disk.ExpiryTime = m.wall(); n.disk.Store != nil {
 		n.disk.Store.New = !n.disk.Complete
 	}
 	n.Core = New(*n.disk, m.now, m.wall())

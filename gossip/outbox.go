@@ -61,7 +61,7 @@ func (o *outbox) batchCapacity(peers int) int {
 // broadcastBatch queues a batch with one MAC for each member. If the MACs do not fit in one message, each peer
 // gets a message of its own.
 func (o *outbox) broadcastBatch(b *Batch) {
-	if b.Codes = o.auth.batchMACs(b); len(b.Codes) <= wire.MaxBatchMACs {
+	if b.MACs = o.auth.batchMACs(b); len(b.MACs) <= wire.MaxBatchMACs {
 		o.broadcast(b)
 		return
 	}
@@ -75,9 +75,9 @@ func (o *outbox) broadcastBatch(b *Batch) {
 // sendBatch queues a copy of b for p, with p's MAC alone.
 func (o *outbox) sendBatch(p *peer, b *Batch) {
 	own := *b
-	own.Codes = nil
+	own.MACs = nil
 	if key := o.auth.macKey(p); key != nil {
-		own.Codes = []uint64{key.BatchMAC(o.auth.hasher.Sum(o.from, o.epoch, b))}
+		own.MACs = []uint64{key.BatchMAC(o.auth.hasher.Sum(o.from, o.epoch, b))}
 	}
 	o.sendTo(p.origin, &own)
 }

@@ -13,7 +13,7 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 		for o := range streams {
 			views = append(views, VectorEntry{Origin: 100 + o, At: pos(5, 1)})
 		}
-		return Message{From: 3, Epoch: 5, Body: &Heartbeat{N: 1, Views: views}}
+		return Message{From: 3, Epoch: 5, Body: &Heartbeat{N: 1, Vector: views}}
 	}
 	newCore := func(peers int) *Core {
 		return New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, MaxPeers: peers}, now, 0)

@@ -134,20 +134,20 @@ func (a *asker) hasChecksum(last uint64, part *wire.FleetAck) bool {
 // stepReply processes the answer to a signed request.
 func (a *asker) stepReply(from Origin, b *Heartbeat) {
 	c := a.core
-	if len(b.Views) != 1 || !c.database.IsRegistered(uint64(from)) {
+	if len(b.Vector) != 1 || !c.database.IsRegistered(uint64(from)) {
 		return
 	}
-	if logged := b.Views[0]; logged.Origin == c.cfg.Origin && a.isOwn(logged.At) {
+	if logged := b.Vector[0]; logged.Origin == c.cfg.Origin && a.isOwn(logged.At) {
 		c.out.reportAck(PeerAck{Origin: from, Name: b.Name, Seq: logged.At.Seq, Unasked: true})
 	}
 }
 
 // signedHeartbeat returns a heartbeat that is only a request or a reply.
-func (c *Core) signedHeartbeat(now time.Duration, purpose wire.Purpose, views []VectorEntry) Message {
+func (c *Core) signedHeartbeat(now time.Duration, purpose wire.Purpose, vector []VectorEntry) Message {
 	b := c.heartbeats.blank(now)
 	b.Living = true   // The heartbeat does not carry the version vector.
 	b.Patient = false // The receiver must not hold the heartbeat back; see CanWait.
-	b.Views = views
+	b.Vector = vector
 	b.SetPurpose(purpose)
 
 	m := Message{From: c.cfg.Origin, Epoch: c.cfg.Epoch, Clock: max(b.Clock, 1), Body: b}

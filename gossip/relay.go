@@ -85,7 +85,7 @@ func (r *heartbeatRelay) step(now time.Duration, q *peer, b *Heartbeat) {
 		r.out.forward(q.origin, *m)
 		return true
 	}
-	for _, v := range b.Views {
+	for _, v := range b.Vector {
 		if v.Left {
 			continue
 		}

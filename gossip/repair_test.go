@@ -10,7 +10,7 @@ func withGap() *Core {
 	c := withPeers(1, 2, 3)
 	c.Step(machineTime, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 2, Head: 3}})
 	c.Step(machineTime, Message{From: 2, Epoch: 5, Body: &Heartbeat{
-		N: 2, Views: []VectorEntry{{Origin: 1, At: Position{Epoch: 5, Seq: 3}, Based: true}},
+		N: 2, Vector: []VectorEntry{{Origin: 1, At: Position{Epoch: 5, Seq: 3}, Based: true}},
 	}})
 	c.repair.tick(machineTime)
 	return c

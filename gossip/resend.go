@@ -100,7 +100,7 @@ func (r *resender) resend(heldByAll uint64, lacking []Origin, holder Origin) {
 	if len(records) == 0 {
 		return
 	}
-	if b.Codes = c.auth.batchMACs(b); len(b.Codes) > wire.MaxBatchMACs {
+	if b.MACs = c.auth.batchMACs(b); len(b.MACs) > wire.MaxBatchMACs {
 		for _, o := range lacking {
 			c.out.sendBatch(c.peers.get(o), b)
 		}

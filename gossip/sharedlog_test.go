@@ -147,7 +147,7 @@ func TestOriginKnownOnlyFromTheLogLeavesByReport(t *testing.T) {
 			c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Name: "one", Head: 3}})
 		}
 		report := VectorEntry{Origin: 1, At: pos(5, 3), Based: true, Left: true, Age: time.Minute}
-		c.Step(time.Minute, Message{From: 3, Epoch: 7, Body: &Heartbeat{N: 1, Views: []VectorEntry{report}}})
+		c.Step(time.Minute, Message{From: 3, Epoch: 7, Body: &Heartbeat{N: 1, Vector: []VectorEntry{report}}})
 		if hasLeft := c.peers.get(1).hasLeft(); hasLeft == isMet {
 			t.Errorf("the origin was met: %v; it has left: %v", isMet, hasLeft)
 		}

@@ -16,8 +16,8 @@ func TestSnapshotReturnsTheLowestVectorOfItsParts(t *testing.T) {
 		return VectorEntry{Origin: o, At: Position{Epoch: 5, Seq: seq}, Based: true}
 	}
 	middle := rescind.Digest{Hi: 1}
-	first := &StateReply{Next: middle, Views: []VectorEntry{entry(1, 3), entry(2, 9), entry(3, 1)}}
-	last := &StateReply{Cursor: middle, Done: true, Views: []VectorEntry{entry(1, 7), entry(2, 8), entry(4, 1)}}
+	first := &StateReply{Next: middle, Vector: []VectorEntry{entry(1, 3), entry(2, 9), entry(3, 1)}}
+	last := &StateReply{Cursor: middle, Done: true, Vector: []VectorEntry{entry(1, 7), entry(2, 8), entry(4, 1)}}
 
 	s.start(machineTime, 1)
 	if s.stepReply(machineTime, source, last, false) != nil {

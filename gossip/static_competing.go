@@ -42,7 +42,7 @@ func (re *reconfiguration) settleCompetition(now time.Duration) {
 	}
 	other, found := re.acceptableCompetitor(now, own)
 	switch {
-	case !re.state.pending.Whole:
+	case !re.state.pending.Intact:
 		if found { // A directory that is not intact has supported nothing, so it may take a lower number.
 			re.follow(now, other)
 		}

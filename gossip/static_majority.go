@@ -55,9 +55,9 @@ func (t *tally) recompute(now time.Duration) {
 
 // observeVoter processes the heartbeat b of the voter p.
 func (t *tally) observeVoter(p *peer, b receivedHeartbeat) {
-	p.current.static.recordAck(b.Roll, 0)
+	p.current.static.recordAck(b.MemberConfig, 0)
 	if b.echoed && b.sent >= t.listAt {
-		p.current.static.recordEcho(vectorEcho{b.sent, b.Views, b.Roll})
+		p.current.static.recordEcho(vectorEcho{b.sent, b.Vector, b.MemberConfig})
 	}
 }
 

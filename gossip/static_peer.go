@@ -40,7 +40,7 @@ func (s *staticPeer) highestList() (number, rank uint64) { return s.list, s.rank
 
 // observeList notes the member list in r, which comes from a heartbeat or an acknowledgement of the peer.
 func (s *staticPeer) observeList(r *MemberConfig) {
-	if !r.Whole {
+	if !r.Intact {
 		return
 	}
 	rank := r.List
@@ -58,7 +58,7 @@ func (s *staticPeer) ackedAsVoter() uint64 { return s.acked }
 func (s *staticPeer) knownIncarnation(name string) Incarnation { return s.knew[name] }
 
 // isIntact reports whether the peer says that its data directory has lost nothing that it acknowledged.
-func (s *staticPeer) isIntact() bool { return s.announced != nil && s.announced.Whole }
+func (s *staticPeer) isIntact() bool { return s.announced != nil && s.announced.Intact }
 
 // mayLackOwnHistory reports whether the peer may have lost records that it wrote itself. This is possible if the peer
 // has a member list but is not a voter yet, because its data directory may then be an older copy.
@@ -71,7 +71,7 @@ func (s *staticPeer) announce(r *MemberConfig) { s.announced = r }
 // a newer member list than the peer's earlier messages.
 func (s *staticPeer) observeMember(b receivedHeartbeat) (hasNewerList bool) {
 	list, rank := s.highestList()
-	s.observeList(b.Roll)
+	s.observeList(b.MemberConfig)
 	s.echoed = s.echoed || b.echoed
 	return list < s.list || rank < s.rank
 }

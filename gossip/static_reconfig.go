@@ -63,7 +63,7 @@ func isPlausible(known, claimed uint64) bool {
 // changed and the previous step is complete.
 func (re *reconfiguration) proposeList(now time.Duration) {
 	state := &re.state.pending
-	if !state.Requested || !state.Whole || state.Before != nil || !slices.Contains(state.Names, re.state.self) {
+	if !state.Requested || !state.Intact || state.Before != nil || !slices.Contains(state.Names, re.state.self) {
 		return
 	}
 	if next := nextList(state.Names, state.Configured); next != nil && re.canGrowTo(now, next) {
@@ -95,7 +95,7 @@ func (re *reconfiguration) canGrowTo(now time.Duration, newList []string) bool {
 // learnList adopts a later version of the member list from a peer's configuration r, or learns from r that this node's
 // proposal has taken effect.
 func (re *reconfiguration) learnList(now time.Duration, r *MemberConfig, lossAccepted bool) {
-	if r == nil || !r.Whole || re.state.isForeign(r) || r.List < re.state.pending.List {
+	if r == nil || !r.Intact || re.state.isForeign(r) || r.List < re.state.pending.List {
 		return
 	}
 	own, its := re.state.list(), announcedList(r)

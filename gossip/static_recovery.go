@@ -170,7 +170,7 @@ func (rc *recovery) chooseIncarnation(now time.Duration) {
 // Such a member may be unable to become a voter: after a restart, its peers must check it for a rollback, and too few
 // of them may be left.
 func (rc *recovery) canRecoverFrom(r *MemberConfig) bool {
-	isIntact := r != nil && r.Whole
+	isIntact := r != nil && r.Intact
 	return r.IsVoter() || rc.lossAccepted && isIntact
 }
 
@@ -185,9 +185,9 @@ func (rc *recovery) nextIncarnation() {
 // new incarnation. The caller must have checked that b echoes one of this node's heartbeats, and that canRecoverFrom
 // accepts p.
 func (rc *recovery) observeWitness(p *peer, b receivedHeartbeat) {
-	r := b.Roll
+	r := b.MemberConfig
 	isFarAhead := r.List > rc.state.pending.List+1 // this node's earlier directory may have supported p's proposal
-	if rc.state.pending.Whole || rc.state.pending.Number == 0 || isFarAhead || !rc.state.hasCompatibleList(p, r) {
+	if rc.state.pending.Intact || rc.state.pending.Number == 0 || isFarAhead || !rc.state.hasCompatibleList(p, r) {
 		return
 	}
 	rc.state.adoptIncarnations(r)
@@ -195,7 +195,7 @@ func (rc *recovery) observeWitness(p *peer, b receivedHeartbeat) {
 	if rc.state.isOutdated() || !isDurable || r.Known(rc.state.self) != rc.state.own() {
 		return
 	}
-	rc.rounds.observe(quorum.Vote{Name: p.name, Is: p.incarnation(), Knows: r.Known}, b.Views, b.sent)
+	rc.rounds.observe(quorum.Vote{Name: p.name, Is: p.incarnation(), Knows: r.Known}, b.Vector, b.sent)
 }
 
 // areEnoughWitnesses reports whether enough other members have witnessed this node's recovery. Normally the witnesses
@@ -243,7 +243,7 @@ func (rc *recovery) becomeIntact() {
 
 // acceptLoss implements NamedMembers.AcceptLoss.
 func (rc *recovery) acceptLoss(now time.Duration) error {
-	if rc.state.pending.Whole {
+	if rc.state.pending.Intact {
 		return errors.New("this node has lost nothing; run the command on a member whose data directory was lost")
 	}
 	if p := rc.roster.incumbent(now); p != nil {
@@ -256,7 +256,7 @@ func (rc *recovery) acceptLoss(now time.Duration) error {
 // observeNamesake processes the configuration r of another process that has this node's name. If that process has an
 // intact data directory, no data was lost, so observeNamesake cancels any earlier call of NamedMembers.AcceptLoss.
 // Otherwise both processes could become voters under one name.
-func (rc *recovery) observeNamesake(r *MemberConfig) { rc.lossAccepted = rc.lossAccepted && !r.Whole }
+func (rc *recovery) observeNamesake(r *MemberConfig) { rc.lossAccepted = rc.lossAccepted && !r.Intact }
 
 // learnList adopts a newer member list from a peer's configuration r, if there is enough evidence for that list. After
 // NamedMembers.AcceptLoss, one peer's report is enough.

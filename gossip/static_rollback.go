@@ -33,7 +33,7 @@ func newRollbackCheck(c *Core, state *memberState, roster *roster) *rollbackChec
 	cfg := &c.cfg
 	r := &rollbackCheck{core: c, state: state, roster: roster, clearedBy: map[string]bool{}}
 	r.watermark, r.isStored = cfg.Watermarks[cfg.Origin]
-	if stored := &state.persisted; !r.isStored && (stored.Whole || len(stored.Names) == 0) {
+	if stored := &state.persisted; !r.isStored && (stored.Intact || len(stored.Names) == 0) {
 		r.watermark = cfg.Previous // the directory comes from an older release or from dynamic membership
 	}
 	return r
@@ -48,7 +48,7 @@ func (r *rollbackCheck) isPassDurable() bool { return r.watermark.Epoch == r.cor
 func (r *rollbackCheck) isVoter() bool { return r.state.isIntact() && r.isPassDurable() }
 
 // isPending reports whether this directory is intact, but has yet to pass the check.
-func (r *rollbackCheck) isPending() bool { return r.state.pending.Whole && !r.passed }
+func (r *rollbackCheck) isPending() bool { return r.state.pending.Intact && !r.passed }
 
 // storedWatermark returns the stored watermark of this node's own stream.
 func (r *rollbackCheck) storedWatermark() Position { return r.watermark }
@@ -71,7 +71,7 @@ func (r *rollbackCheck) watermarkToStore(ownEnd Position) (at Position, ok bool)
 	// An intact directory must store a watermark, even one that has not advanced. If the next start found none, it
 	// would assume that an older release wrote the directory. It would then trust Config.Previous, which may hide a
 	// rollback.
-	return r.watermark, r.state.pending.Whole && !r.isStored
+	return r.watermark, r.state.pending.Intact && !r.isStored
 }
 
 func (r *rollbackCheck) watermarkStored(at Position) { r.watermark, r.isStored = at, true }
@@ -131,7 +131,7 @@ func (r *rollbackCheck) learnReported(p *peer) (rolledBack bool) {
 func (r *rollbackCheck) isOutgrown(p *peer) bool {
 	config := p.config()
 	isSingle := r.state.isIntact() && len(r.state.pending.Names) == 1
-	hasLaterList := config.Whole && config.Cluster == r.state.pending.Cluster && config.List > r.state.pending.List
+	hasLaterList := config.Intact && config.Cluster == r.state.pending.Cluster && config.List > r.state.pending.List
 	return isSingle && hasLaterList && slices.Contains(r.state.pending.Configured, p.name)
 }
 
@@ -146,12 +146,12 @@ func (r *rollbackCheck) checkPeer(p *peer, b *Heartbeat) {
 	before := r.state.pending.Stated[p.name]
 	lostOwnRecords := baseLacks(b.Previous, before[p.origin], p.epoch())
 	lostState := p.incarnation().Before(known) || !p.current.static.isIntact() || lostOwnRecords
-	rolledBack := len(before) > 0 && lostState || !statesAll(b.Views, before)
+	rolledBack := len(before) > 0 && lostState || !statesAll(b.Vector, before)
 	if rolledBack {
 		r.state.replaceIncarnation(p.name, Incarnation{Number: known.Number + 1})
 		r.roster.refuse(p.name, "its data directory was restored from an older copy; it counts again once it has "+
 			"caught up with a majority")
-	} else if stated, changed := mergeStated(before, b.Views); changed && p.current.static.isIntact() {
+	} else if stated, changed := mergeStated(before, b.Vector); changed && p.current.static.isIntact() {
 		r.state.recordVector(p.name, stated)
 	}
 	p.current.static.recordCheck(!rolledBack)

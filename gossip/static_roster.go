@@ -74,11 +74,11 @@ func (ro *roster) accepts(now time.Duration, p *peer, m Message) bool {
 	if !ok {
 		return p != nil
 	}
-	outsider := !ro.state.isListed(b.Name) && (b.Roll == nil || b.Roll.List <= ro.state.pending.List)
+	outsider := !ro.state.isListed(b.Name) && (b.MemberConfig == nil || b.MemberConfig.List <= ro.state.pending.List)
 	switch {
-	case b.Roll != nil && ro.state.isForeign(b.Roll):
+	case b.MemberConfig != nil && ro.state.isForeign(b.MemberConfig):
 		ro.refuse(b.Name, "it belongs to another cluster with the same name and key")
-	case outsider && b.Roll != nil && slices.Contains(ro.state.pending.Configured, b.Name):
+	case outsider && b.MemberConfig != nil && slices.Contains(ro.state.pending.Configured, b.Name):
 		ro.candidates[b.Name] = now
 		delete(ro.refused, b.Name)
 	case outsider:

@@ -60,7 +60,7 @@ func (m *memberState) own() Incarnation {
 // isIntact reports whether this data directory holds every record acknowledged under this node's name. It returns true
 // only if the intact status has been committed, and this node knows no later incarnation of its own name.
 func (m *memberState) isIntact() bool {
-	return m.persisted.Whole && m.pending.Whole && !m.isOutdated()
+	return m.persisted.Intact && m.pending.Intact && !m.isOutdated()
 }
 
 // isOutdated reports whether this data directory is superseded: a later incarnation is known for this node's name.
@@ -225,7 +225,7 @@ func (m *memberState) joinAsInitialMember(r *MemberConfig) {
 // adoptClusterID takes over the identity of the cluster that this node is joining.
 func (m *memberState) adoptClusterID(r *MemberConfig) {
 	needsID := m.pending.Cluster == ClusterID{} && !m.hasNoCluster()
-	if needsID && r.Whole && r.Cluster != (ClusterID{}) {
+	if needsID && r.Intact && r.Cluster != (ClusterID{}) {
 		m.pending.Cluster = r.Cluster
 		m.changed()
 	}
@@ -265,7 +265,7 @@ func (m *memberState) supersedeOwn(successor Incarnation) {
 // abandonIncarnation records that this data directory may have lost acknowledged records (is not intact). It also
 // clears the directory's incarnation number, so that recovery assigns a new one.
 func (m *memberState) abandonIncarnation() {
-	m.pending.Whole, m.pending.Number = false, 0
+	m.pending.Intact, m.pending.Number = false, 0
 	m.changed()
 }
 
@@ -278,7 +278,7 @@ func (m *memberState) takeNextIncarnation() {
 
 // markIntact records that this directory holds every record acknowledged under this node's name.
 func (m *memberState) markIntact() {
-	m.pending.Whole = true
+	m.pending.Intact = true
 	m.changed()
 }
 

@@ -37,7 +37,7 @@ func TestOnlyAPeersVectorMayWaitForItsCommit(t *testing.T) {
 func TestRosterAcceptsOnlyListedNames(t *testing.T) {
 	roster := staticMember(nil).roster
 	for name, want := range map[string]bool{"b": true, "x": false} {
-		if roster.accepts(0, nil, Message{Body: &Heartbeat{Name: name, Roll: &MemberConfig{}}}) != want {
+		if roster.accepts(0, nil, Message{Body: &Heartbeat{Name: name, MemberConfig: &MemberConfig{}}}) != want {
 			t.Errorf("%s: accepts is %v", name, !want)
 		}
 	}
@@ -120,11 +120,11 @@ func TestStaticMemberAnnouncesOnlyStoredState(t *testing.T) {
 		}
 		c.Tick(now, 0)
 		commit := c.Ready(now).Commit
-		if r := c.membership.config(); r.Whole != stored.Whole || r.Vote != stored.Vote || r.List != stored.List {
+		if r := c.membership.config(); r.Intact != stored.Intact || r.Vote != stored.Vote || r.List != stored.List {
 			t.Fatalf("the member announces %+v, but has stored %+v", r, stored)
 		}
-		if commit != nil && commit.Roll != nil {
-			stored = *commit.Roll
+		if commit != nil && commit.MemberConfig != nil {
+			stored = *commit.MemberConfig
 		}
 		c.Advance()
 	}

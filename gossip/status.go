@@ -52,13 +52,13 @@ type Stats struct {
 
 	TurnedAway uint64 // TurnedAway counts the messages from nodes for which there was no capacity.
 	Copies     uint64 // Copies counts the announcements that a process runs from a copy of a node's data directory.
-	Room       int    // Room is the maximum number of other members that this node can track.
+	Capacity   int    // Capacity is the maximum number of other members that this node can track.
 }
 
 // Stats returns the Core's current figures.
 func (c *Core) Stats() Stats {
 	return Stats{
 		Compared: c.antiEntropy.stats, Replayed: c.replay.stats, Refused: c.refused, Crowded: c.peers.crowded,
-		TurnedAway: c.peers.turnedAway, Copies: c.clones.reports, Room: c.membership.capacity(),
+		TurnedAway: c.peers.turnedAway, Copies: c.clones.reports, Capacity: c.membership.capacity(),
 	}
 }

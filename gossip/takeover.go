@@ -220,7 +220,7 @@ func (s *storeMembership) observeHeartbeat(now time.Duration, p *peer, b receive
 	if !b.echoed || !b.InMemory && !b.TookOver || !s.isStarting() {
 		return
 	}
-	for _, v := range b.Views {
+	for _, v := range b.Vector {
 		if q := s.peers.get(v.Origin); v.Left && q != nil && q.isOnlyStored() && q.epoch() == v.At.Epoch {
 			q.current.departure.record(nil)
 		}

@@ -40,7 +40,7 @@ func TestClocksThatJumpAlike(t *testing.T) {
 		heartbeats++
 		c.Step(now, Message{From: from, Epoch: 5, Body: &Heartbeat{
 			N: heartbeats, Clock: start.Add(now + ahead), Synced: true,
-			Views: []VectorEntry{{Origin: 9, At: pos(20, 0), Based: true, Echo: c.heartbeats.sent()}},
+			Vector: []VectorEntry{{Origin: 9, At: pos(20, 0), Based: true, Echo: c.heartbeats.sent()}},
 		}})
 		c.Ready(now)
 	}

@@ -86,7 +86,7 @@ func (s *deployment) confirmClocks() {
 	for i := range members {
 		folder, err := diskstore.Open(s.data(i), diskstore.Options{KeyCheck: [16]byte(check[:])})
 		if err == nil {
-			err = errors.Join(folder.KeepClock(durable.Clock{Confirmed: rescind.MillisOf(time.Now())}), folder.Close())
+			err = errors.Join(folder.KeepClock(durable.Clock{ExpiryTime: rescind.MillisOf(time.Now())}), folder.Close())
 		}
 		if err != nil {
 			s.T.Fatal(err)

@@ -31,7 +31,7 @@ func TestLegacyRecordsInPython(t *testing.T) {
 	d, _ := set.LegacyDigest(rescind.Key{Scope: rescind.ScopeSub, Issuer: "i", ID: "alice"})
 	set.Merge(rescind.Record{Digest: d.OfIssuer(0x6c656733), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50})
 	node := feedNode{tokens: keys.ReaderTokens(), feed: follow.NewFeed(follow.FeedConfig{
-		Set: set, LegacyKey: set.LegacyKey, Tell: func() follow.Told { return follow.Told{Known: true} },
+		Set: set, LegacyKey: set.LegacyKey, State: func() follow.ParentState { return follow.ParentState{Known: true} },
 	})}
 	node.feed.Publish(nil, true)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -12,7 +12,7 @@ import (
 )
 
 // afterOneEcho returns a ready node without a link, whose parent has just reported told.
-func afterOneEcho(t *testing.T, told follow.Told, policy Policy) *Node {
+func afterOneEcho(t *testing.T, told follow.ParentState, policy Policy) *Node {
 	n := &Node{set: filter.New(filter.Options{}), alive: t.Context()}
 	n.replica = n.newReplica(Config{Policy: policy})
 	n.writes = testQueue(t)
@@ -21,7 +21,7 @@ func afterOneEcho(t *testing.T, told follow.Told, policy Policy) *Node {
 	child.Connected(n.now())
 	for _, f := range []follow.Frame{
 		&follow.Cluster{}, &follow.Welcome{Version: follow.Version}, &follow.Mark{Loaded: true},
-		&follow.Echo{N: 1, Told: told},
+		&follow.Echo{N: 1, ParentState: told},
 	} {
 		if err := child.Step(n.now(), f); err != nil {
 			t.Fatal(err)
@@ -34,12 +34,12 @@ func afterOneEcho(t *testing.T, told follow.Told, policy Policy) *Node {
 func TestAFollowerRefusesUnlessItsParentAnswersAndIsInTouch(t *testing.T) {
 	var (
 		serve      = Policy{ServeStale: true}
-		healthy    = follow.Told{Known: true}
-		cutOff     = follow.Told{Known: true, Bound: time.Minute}
-		inRollCall = follow.Told{Known: true, Bound: time.Minute, Excused: time.Minute}
+		healthy    = follow.ParentState{Known: true}
+		cutOff     = follow.ParentState{Known: true, Bound: time.Minute}
+		inRollCall = follow.ParentState{Known: true, Bound: time.Minute, Excused: time.Minute}
 	)
 	for name, c := range map[string]struct {
-		told    follow.Told
+		told    follow.ParentState
 		silence time.Duration
 		policy  Policy
 		want    rescind.Verdict
@@ -65,7 +65,7 @@ func TestAFollowerRefusesUnlessItsParentAnswersAndIsInTouch(t *testing.T) {
 // A follower that wakes from a freeze gets its first lease before its first echo.
 func TestALeaseKeepsAFollowerInTouch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := afterOneEcho(t, follow.Told{Known: true}, Policy{})
+		n := afterOneEcho(t, follow.ParentState{Known: true}, Policy{})
 		n.leases = newLeaseReceiver(Config{Leases: true})
 		n.leases.SetOffered(true)
 		defer n.leases.SetOffered(false)
@@ -85,7 +85,7 @@ func TestALeaseKeepsAFollowerInTouch(t *testing.T) {
 
 func TestARelayPassesAnExcuseOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := afterOneEcho(t, follow.Told{Known: true, Bound: time.Minute, Excused: time.Minute}, Policy{})
+		n := afterOneEcho(t, follow.ParentState{Known: true, Bound: time.Minute, Excused: time.Minute}, Policy{})
 		if told := n.currentReport(); told.Bound < time.Minute || told.Bound-told.Excused > time.Second {
 			t.Errorf("the relay reports %+v, want a minute that is excused", told)
 		}

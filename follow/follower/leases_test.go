@@ -23,8 +23,8 @@ func serve(t *testing.T) (follower.Config, lease.Feed) { return serveWith(t, nil
 // serveWith is like serve, for a parent that passes requests on to members.
 func serveWith(t *testing.T, members stream.Members) (follower.Config, lease.Feed) {
 	feed := follow.NewFeed(follow.FeedConfig{
-		Set:  filter.New(filter.Options{}),
-		Tell: func() follow.Told { return follow.Told{Known: true} },
+		Set:   filter.New(filter.Options{}),
+		State: func() follow.ParentState { return follow.ParentState{Known: true} },
 	})
 	feed.Log.OfferLeases(replica.SteadyClock, func([]string) {})
 	feed.Publish(nil, true)

@@ -79,7 +79,7 @@ func (f *fleet) startParent(name string, changes ...func(*parent)) *parent {
 		change(p)
 	}
 	p.set = filter.New(filter.Options{Key: p.keys.Digests})
-	cfg := follow.FeedConfig{Name: name, Set: p, Snapshots: 1000, Tell: p.tell}
+	cfg := follow.FeedConfig{Name: name, Set: p, Snapshots: 1000, State: p.tell}
 	if p.isRelay {
 		cfg.Instance = 2
 	}
@@ -125,8 +125,8 @@ func (p *parent) Scan(from rescind.Digest, limit int) ([]rescind.Record, rescind
 
 func (p *parent) ShardSums(from recordfmt.Bucket) [256]uint64 { return p.set.ShardSums(from) }
 
-func (p *parent) tell() follow.Told {
-	return follow.Told{Known: true, Bound: replica.SteadyClock() - time.Duration(p.readAt.Load())}
+func (p *parent) tell() follow.ParentState {
+	return follow.ParentState{Known: true, Bound: replica.SteadyClock() - time.Duration(p.readAt.Load())}
 }
 
 func (p *parent) keepReading() {

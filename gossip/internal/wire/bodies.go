@@ -20,9 +20,9 @@ func (m *Batch) appendMACInput(b []byte) []byte {
 }
 
 func (m *Batch) append(b []byte) []byte {
-	b = binary.AppendUvarint(m.appendMACInput(b), uint64(len(m.Codes)))
-	for _, code := range m.Codes {
-		b = binary.BigEndian.AppendUint64(b, code)
+	b = binary.AppendUvarint(m.appendMACInput(b), uint64(len(m.MACs)))
+	for _, mac := range m.MACs {
+		b = binary.BigEndian.AppendUint64(b, mac)
 	}
 	return b
 }
@@ -32,9 +32,9 @@ func (m *Batch) read(r *reader) {
 	m.Head = r.Uvarint()
 	m.Records = r.records()
 	macs := r.Count(MaxBatchMACs, BatchMACSize)
-	m.Codes = slices.Grow(m.Codes, macs)
+	m.MACs = slices.Grow(m.MACs, macs)
 	for range macs {
-		m.Codes = append(m.Codes, r.Uint64())
+		m.MACs = append(m.MACs, r.Uint64())
 	}
 }
 
@@ -47,12 +47,12 @@ func (m *Heartbeat) append(b []byte) []byte {
 	b = binary.AppendUvarint(appendPosition(b, m.Previous), uint64(m.Clock))
 	b = binary.BigEndian.AppendUint64(b, uint64(m.After))
 	b = binary.BigEndian.AppendUint64(b, uint64(m.UpTo))
-	b = appendVector(appendBool(b, m.Living), m.Views)
+	b = appendVector(appendBool(b, m.Living), m.Vector)
 	b = binary.AppendUvarint(b, uint64(len(m.Answers)))
 	for _, a := range m.Answers {
 		b = appendPosition(binary.BigEndian.AppendUint64(b, uint64(a.Origin)), Position{Epoch: a.Epoch, Seq: a.N})
 	}
-	return binary.BigEndian.AppendUint64(appendMemberConfig(b, m.Roll), uint64(m.Founder))
+	return binary.BigEndian.AppendUint64(appendMemberConfig(b, m.MemberConfig), uint64(m.Founder))
 }
 
 func (m *Heartbeat) read(r *reader) {
@@ -66,12 +66,12 @@ func (m *Heartbeat) read(r *reader) {
 	m.After = r.origin()
 	m.UpTo = r.origin()
 	m.Living = r.Bool()
-	m.Views = r.vector()
+	m.Vector = r.vector()
 	for range r.Count(MaxAnswers, 10) {
 		a, at := r.origin(), r.position()
 		m.Answers = append(m.Answers, Answer{a, at.Epoch, at.Seq})
 	}
-	m.Roll = r.memberConfig()
+	m.MemberConfig = r.memberConfig()
 	m.Founder = r.origin()
 }
 
@@ -90,7 +90,7 @@ func (m *Ack) kind() byte {
 }
 
 func (m *Ack) appendMACInput(b []byte) []byte {
-	return appendMemberConfig(appendPosition(m.fleet.append(b), m.At), m.Roll)
+	return appendMemberConfig(appendPosition(m.fleet.append(b), m.At), m.MemberConfig)
 }
 
 func (m *Ack) tag() *[MACSize]byte { return &m.Tag }
@@ -100,7 +100,7 @@ func (m *Ack) append(b []byte) []byte { return append(m.appendMACInput(b), m.Tag
 func (m *Ack) read(r *reader) {
 	m.fleet.read(r)
 	m.At = r.position()
-	m.Roll = r.memberConfig()
+	m.MemberConfig = r.memberConfig()
 	copy(m.Tag[:], r.Take(len(m.Tag)))
 }
 
@@ -156,14 +156,14 @@ func (m *StateReply) append(b []byte) []byte { return append(m.appendMACInput(b)
 
 func (m *StateReply) appendMACInput(b []byte) []byte {
 	b = appendBool(m.Next.Append(m.Cursor.Append(b)), m.Done)
-	return appendRecords(appendVector(b, m.Views), m.Records)
+	return appendRecords(appendVector(b, m.Vector), m.Records)
 }
 
 func (m *StateReply) read(r *reader) {
 	m.Cursor = r.Digest()
 	m.Next = r.Digest()
 	m.Done = r.Bool()
-	m.Views = r.vector()
+	m.Vector = r.vector()
 	m.Records = r.records()
 	copy(m.Tag[:], r.Take(len(m.Tag)))
 }

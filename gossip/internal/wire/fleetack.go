@@ -11,30 +11,30 @@ import (
 // The replicas of a large fleet exchange no heartbeats, so they do not know each other's public keys. A batch that asks
 // for acknowledgements therefore carries its writer's key, and each acknowledgement carries its sender's.
 
-// The Codes of such a batch are ackWanted, and then the key.
+// In place of its MACs, such a batch has ackWanted, and then the key.
 const (
 	ackWanted = 1
-	keyCodes  = identity.PublicSize / BatchMACSize
+	keyMACs   = identity.PublicSize / BatchMACSize
 
-	// AskingCodes is the number of those codes.
-	AskingCodes = 1 + keyCodes
+	// AskingMACs is the number of MACs whose place they take.
+	AskingMACs = 1 + keyMACs
 )
 
 // AskFleet makes b ask each receiver for a FleetAck. It replaces the MACs of b.
 func (b *Batch) AskFleet(writer [identity.PublicSize]byte) {
-	b.Codes = []uint64{ackWanted}
-	for i := range keyCodes {
-		b.Codes = append(b.Codes, binary.BigEndian.Uint64(writer[i*BatchMACSize:]))
+	b.MACs = []uint64{ackWanted}
+	for i := range keyMACs {
+		b.MACs = append(b.MACs, binary.BigEndian.Uint64(writer[i*BatchMACSize:]))
 	}
 }
 
 // AsksFleet reports whether AskFleet has marked b, and returns the key that b states.
 func (b *Batch) AsksFleet() (writer [identity.PublicSize]byte, asks bool) {
-	if len(b.Codes) != AskingCodes || b.Codes[0] != ackWanted {
+	if len(b.MACs) != AskingMACs || b.MACs[0] != ackWanted {
 		return writer, false
 	}
-	for i, code := range b.Codes[1:] {
-		binary.BigEndian.PutUint64(writer[i*BatchMACSize:], code)
+	for i, mac := range b.MACs[1:] {
+		binary.BigEndian.PutUint64(writer[i*BatchMACSize:], mac)
 	}
 	return writer, true
 }

@@ -53,7 +53,7 @@ func TestTheMACCoversAFleetAck(t *testing.T) {
 }
 
 func TestABatchCarriesItsWritersKeyInItsCodes(t *testing.T) {
-	b := &Batch{First: 1, Head: 1, Codes: []uint64{2, 3, 4, 5, 6}}
+	b := &Batch{First: 1, Head: 1, MACs: []uint64{2, 3, 4, 5, 6}}
 	if _, asks := b.AsksFleet(); asks {
 		t.Error("a batch with five MACs asks a large fleet")
 	}

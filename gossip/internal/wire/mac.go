@@ -90,5 +90,5 @@ func (k *MACKey) Verify(h Hash, b Tagged) bool {
 	return subtle.ConstantTimeCompare(k.mac(h), b.tag()[:]) == 1
 }
 
-// BatchMAC returns the shortened MAC of h for Batch.Codes.
+// BatchMAC returns the shortened MAC of h for Batch.MACs.
 func (k *MACKey) BatchMAC(h Hash) uint64 { return binary.BigEndian.Uint64(k.mac(h)) }

@@ -34,9 +34,9 @@ func TestMACBindsKeySenderEpochAndBody(t *testing.T) {
 	}
 
 	batch := &Batch{First: 1, Head: 1}
-	batch.Codes = []uint64{sender.BatchMAC(hasher.Sum(1, 2, batch))}
+	batch.MACs = []uint64{sender.BatchMAC(hasher.Sum(1, 2, batch))}
 	hash := hasher.Sum(1, 2, batch)
-	if receiver.BatchMAC(hash) != batch.Codes[0] || third.BatchMAC(hash) == batch.Codes[0] {
+	if receiver.BatchMAC(hash) != batch.MACs[0] || third.BatchMAC(hash) == batch.MACs[0] {
 		t.Error("the MAC of a batch must be valid for its receiver, and for no other member")
 	}
 }

@@ -40,12 +40,11 @@ type MemberConfig struct {
 	// Caught is set once the sender has caught up after a change of the member list. Since learning of the new list, it
 	// has stored everything that a majority of the previous list reported.
 	Caught bool
-	// Whole is set if the sender's data directory is intact: as far as the sender knows, it has lost nothing that it
-	// acknowledged.
-	Whole bool
-	// Sure is set once enough peers have verified that the sender's data directory was not rolled back to an old copy.
+	// Intact is set if the sender's data directory has lost nothing that it acknowledged, as far as the sender knows.
+	Intact bool
+	// Cleared is set once enough peers have verified that the sender's data directory was not rolled back to an old copy.
 	// They must verify this again after every start of the sender.
-	Sure      bool
+	Cleared   bool
 	Before    bool   // The sender's data directory holds data from before the cluster had a fixed member list.
 	Bootstrap bool   // The sender may bootstrap the cluster with a majority instead of all members.
 	Number    uint64 // the number of the sender's incarnation, or 0 if it has none yet
@@ -83,7 +82,7 @@ func (r *MemberConfig) Known(name string) Incarnation {
 }
 
 // IsVoter reports whether the sender may be part of a majority. It returns false if r is nil.
-func (r *MemberConfig) IsVoter() bool { return r != nil && r.Whole && r.Sure }
+func (r *MemberConfig) IsVoter() bool { return r != nil && r.Intact && r.Cleared }
 
 // HasChecked reports whether the sender has verified that the named member was not rolled back.
 func (r *MemberConfig) HasChecked(name string) bool {
@@ -110,7 +109,7 @@ func appendMemberConfig(b []byte, r *MemberConfig) []byte {
 	}
 	b = append(append(b, 1), r.Cluster[:]...)
 	b = binary.AppendUvarint(b, r.List)
-	b = appendBool(appendBool(appendBool(appendBool(appendBool(b, r.Caught), r.Whole), r.Sure), r.Before), r.Bootstrap)
+	b = appendBool(appendBool(appendBool(appendBool(appendBool(b, r.Caught), r.Intact), r.Cleared), r.Before), r.Bootstrap)
 	b = binary.AppendUvarint(b, r.Number)
 	b = binary.BigEndian.AppendUint64(b, cmp.Or(r.Skipped, uint64(r.Vote)))
 	b = append(b, byte(len(r.Entries)))
@@ -131,8 +130,8 @@ func (r *reader) memberConfig() *MemberConfig {
 	copy(m.Cluster[:], r.Take(len(m.Cluster)))
 	m.List = r.Uvarint()
 	m.Caught = r.Bool()
-	m.Whole = r.Bool()
-	m.Sure = r.Bool()
+	m.Intact = r.Bool()
+	m.Cleared = r.Bool()
 	m.Before = r.Bool()
 	m.Bootstrap = r.Bool()
 	m.Number = r.Uvarint()

@@ -13,12 +13,12 @@ func TestSkippedTravelsAsVote(t *testing.T) {
 		{MemberConfig{List: 4, Vote: vote}, MemberConfig{List: 4, Vote: vote}},
 		{MemberConfig{List: 4, Vote: vote, Skipped: 2}, MemberConfig{List: 4, Skipped: 2}},
 	} {
-		ack := &Ack{At: Position{Epoch: 1, Seq: 1}, Roll: &c.sent}
+		ack := &Ack{At: Position{Epoch: 1, Seq: 1}, MemberConfig: &c.sent}
 		m, err := Decode(Message{From: 1, Epoch: 1, Body: ack}.Append(nil))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := *m.Body.(*Ack).Roll; !reflect.DeepEqual(got, c.want) {
+		if got := *m.Body.(*Ack).MemberConfig; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%+v arrives as %+v", c.sent, got)
 		}
 	}

@@ -20,7 +20,7 @@ type quorumJSON struct {
 	Need    int      `json:"need"`
 	Reached int      `json:"reached"`
 	Missing []string `json:"missing"`
-	Whole   bool     `json:"whole"`
+	IsVoter bool     `json:"whole"`
 }
 
 func newQuorum(q *cluster.Quorum) *quorumJSON {
@@ -29,7 +29,7 @@ func newQuorum(q *cluster.Quorum) *quorumJSON {
 	}
 	return &quorumJSON{
 		List: q.List, Names: q.Names, Before: q.Before, Size: q.Size, Need: q.Need, Reached: q.Reached,
-		Missing: append([]string{}, q.Missing...), Whole: q.Whole,
+		Missing: append([]string{}, q.Missing...), IsVoter: q.Whole,
 	}
 }
 

@@ -160,8 +160,8 @@ func answer(w http.ResponseWriter, r *http.Request, reading *follow.Reading) {
 	if reading.Known {
 		h.Set(Bound, strconv.FormatFloat((reading.Bound+time.Millisecond).Seconds(), 'f', 3, 64))
 	}
-	if reading.Lapsing != 0 {
-		h.Set(Forget, strconv.FormatInt(int64(reading.Lapsing.Add(-rescind.RetentionMargin)), 10))
+	if reading.ExpiryTime != 0 {
+		h.Set(Forget, strconv.FormatInt(int64(reading.ExpiryTime.Add(-rescind.RetentionMargin)), 10))
 	}
 	if reading.MaxLifetime != 0 {
 		h.Set(MaxLifetime, strconv.FormatFloat(reading.MaxLifetime.Seconds(), 'f', -1, 64))

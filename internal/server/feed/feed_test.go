@@ -27,10 +27,10 @@ const secret = "the-readers-token"
 
 func (n *node) Feed() (*follow.Feed, []string) { return n.feed, []string{"of-the-other-key", secret} }
 
-func newNode(told follow.Told) *node {
+func newNode(told follow.ParentState) *node {
 	n := &node{set: filter.New(filter.Options{Key: [32]byte{1}})}
 	n.feed = follow.NewFeed(follow.FeedConfig{
-		Set: n.set, IsForReaders: n.set.IsForReaders, Tell: func() follow.Told { return told },
+		Set: n.set, IsForReaders: n.set.IsForReaders, State: func() follow.ParentState { return told },
 	})
 	return n
 }
@@ -74,8 +74,8 @@ func records(t *testing.T, w *httptest.ResponseRecorder) int {
 
 // TestReaderGoesOnAnywhere: only what is new comes, at the same node and at another one.
 func TestReaderGoesOnAnywhere(t *testing.T) {
-	one := newNode(follow.Told{Known: true, Bound: 1500 * time.Microsecond, Lapsing: 1_000_000})
-	other := newNode(follow.Told{})
+	one := newNode(follow.ParentState{Known: true, Bound: 1500 * time.Microsecond, ExpiryTime: 1_000_000})
+	other := newNode(follow.ParentState{})
 	for _, n := range []*node{one, other} {
 		n.add("a", "b")
 		n.holds(2)
@@ -102,7 +102,7 @@ func TestReaderGoesOnAnywhere(t *testing.T) {
 }
 
 func TestReaderLearnsOfItsCluster(t *testing.T) {
-	blue, green := newNode(follow.Told{}), newNode(follow.Told{})
+	blue, green := newNode(follow.ParentState{}), newNode(follow.ParentState{})
 	blue.feed.Describe(follow.Cluster{MaxLifetime: time.Hour})
 	blue.holds(0)
 	green.feed.Publish([]gossip.StreamProgress{{Origin: 99}}, true)
@@ -121,7 +121,7 @@ func TestReaderLearnsOfItsCluster(t *testing.T) {
 
 // TestReaderWaits: an answer comes as soon as there is something, or the node closes.
 func TestReaderWaits(t *testing.T) {
-	n := newNode(follow.Told{})
+	n := newNode(follow.ParentState{})
 	n.holds(0)
 	after := ask(n, "", secret).Header().Get(After)
 	for name, c := range map[string]struct {
@@ -154,7 +154,7 @@ func TestReaderWaits(t *testing.T) {
 }
 
 func TestReadersAreRefused(t *testing.T) {
-	open, shut := newNode(follow.Told{}), newNode(follow.Told{})
+	open, shut := newNode(follow.ParentState{}), newNode(follow.ParentState{})
 	open.holds(0)
 	for name, c := range map[string]struct {
 		n            Node
@@ -178,7 +178,7 @@ func TestReadersAreRefused(t *testing.T) {
 
 // The list's own records fill several parts of each response, so some parts are empty.
 func TestReaderGetsAllBehindBookkeeping(t *testing.T) {
-	n := newNode(follow.Told{})
+	n := newNode(follow.ParentState{})
 	n.holds(0)
 	after := ask(n, "", secret).Header().Get(After)
 

@@ -22,7 +22,8 @@ func TestLegacyRecordsNeedTheKey(t *testing.T) {
 	n := &node{set: filter.New(filter.Options{Key: [32]byte{1}})}
 	n.set.SetLegacyKey(key)
 	n.feed = follow.NewFeed(follow.FeedConfig{
-		Set: n.set, LegacyKey: n.set.LegacyKey, Snapshots: 4, Tell: func() follow.Told { return follow.Told{} },
+		Set: n.set, LegacyKey: n.set.LegacyKey, Snapshots: 4,
+		State: func() follow.ParentState { return follow.ParentState{} },
 	})
 	n.holds(0)
 	askBoth := func() *httptest.ResponseRecorder {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestReadersWithoutSuspensionsAreReported(t *testing.T) {
-	n := newNode(follow.Told{})
+	n := newNode(follow.ParentState{})
 	n.holds(0)
 	ask(n, "", "a wrong token")
 	current := httptest.NewRequest(http.MethodGet, Path, nil)

@@ -13,7 +13,7 @@ import (
 )
 
 func appendClock(b []byte, c Clock) []byte {
-	b = binary.BigEndian.AppendUint64(b, uint64(c.Confirmed))
+	b = binary.BigEndian.AppendUint64(b, uint64(c.ExpiryTime))
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Waiting))
 	return binary.BigEndian.AppendUint64(b, uint64(c.Waited))
 }
@@ -23,11 +23,11 @@ func clockOf(b []byte) (Clock, error) {
 		return Clock{}, damaged("a clock of %d bytes", len(b))
 	}
 	c := Clock{
-		Confirmed: rescind.Millis(binary.BigEndian.Uint64(b)),
-		Waiting:   rescind.Millis(binary.BigEndian.Uint64(b[8:])),
-		Waited:    time.Duration(binary.BigEndian.Uint64(b[16:])),
+		ExpiryTime: rescind.Millis(binary.BigEndian.Uint64(b)),
+		Waiting:    rescind.Millis(binary.BigEndian.Uint64(b[8:])),
+		Waited:     time.Duration(binary.BigEndian.Uint64(b[16:])),
 	}
-	if c.Confirmed < 0 || c.Waiting < 0 || c.Waited < 0 {
+	if c.ExpiryTime < 0 || c.Waiting < 0 || c.Waited < 0 {
 		return Clock{}, damaged("a clock before 1970")
 	}
 	return c, nil

@@ -15,7 +15,7 @@ func TestTrialsAcrossADowngrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	kept := Clock{Confirmed: 3, Waiting: 2, Waited: time.Minute, Trials: "trials"}
+	kept := Clock{ExpiryTime: 3, Waiting: 2, Waited: time.Minute, Trials: "trials"}
 	if err := s.KeepClock(kept); err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +25,7 @@ func TestTrialsAcrossADowngrade(t *testing.T) {
 	if b, err := s.get(keyClock); len(b) != 24 || err != nil {
 		t.Errorf("the clock has %d bytes (%v); older versions refuse any length but 24", len(b), err)
 	}
-	older := Clock{Confirmed: 4}
+	older := Clock{ExpiryTime: 4}
 	if err := s.db.Set(keyClock, appendClock(nil, older), pebble.Sync); err != nil {
 		t.Fatal(err)
 	}

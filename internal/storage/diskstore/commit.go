@@ -23,8 +23,8 @@ func fill(to *pebble.Batch, b Batch) error {
 	if b.Founder != 0 {
 		errs = append(errs, to.Set(keyFounder, binary.BigEndian.AppendUint64(nil, b.Founder), nil))
 	}
-	if b.Roll != nil {
-		errs = append(errs, to.Set(keyMemberConfig, b.Roll, nil))
+	if b.MemberConfig != nil {
+		errs = append(errs, to.Set(keyMemberConfig, b.MemberConfig, nil))
 	}
 	for _, f := range b.Watermarks {
 		errs = append(errs, to.Merge(watermarkKey(f.Origin), watermarkValue(f), nil))

@@ -200,8 +200,8 @@ func (s *Store) Notes() (notes []Note, err error) {
 	return notes, nil
 }
 
-// Roll returns the member configuration that was last committed as Batch.Roll, or nil if there is none.
-func (s *Store) Roll() (memberConfig []byte, err error) {
+// MemberConfig returns the member configuration that was last committed as Batch.MemberConfig, or nil if there is none.
+func (s *Store) MemberConfig() (memberConfig []byte, err error) {
 	err = s.shared(func() error {
 		memberConfig, err = s.get(keyMemberConfig)
 		if errors.Is(err, pebble.ErrNotFound) {

@@ -31,11 +31,11 @@ type Batch struct {
 	// batch is not atomic: a crash during Commit may store its records without its other fields.
 	Filling bool
 
-	Founder    uint64      // the cluster ID of an open cluster; 0 means unchanged
-	Watermarks []Watermark // the watermarks that have advanced
-	Roll       []byte      // the encoded member configuration; nil means unchanged
-	Notes      []Note      // each note replaces the stored note with the same origin
-	Forget     []uint64    // origins whose watermark and note are deleted, even if this batch sets them
+	Founder      uint64      // the cluster ID of an open cluster; 0 means unchanged
+	Watermarks   []Watermark // the watermarks that have advanced
+	MemberConfig []byte      // the encoded member configuration; nil means unchanged
+	Notes        []Note      // each note replaces the stored note with the same origin
+	Forget       []uint64    // origins whose watermark and note are deleted, even if this batch sets them
 }
 
 // Validate returns an error if b exceeds MaxBatch or contains an invalid record.

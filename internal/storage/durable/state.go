@@ -61,8 +61,8 @@ type Identity struct {
 // Clock is the stored state of the clock that decides when records expire. It keeps a node that starts with a wall
 // clock far in the future from treating its records as expired. A new data directory has the zero value.
 type Clock struct {
-	// Confirmed is the time up to which records in memory have expired.
-	Confirmed rescind.Millis
+	// ExpiryTime is the time up to which records in memory have expired.
+	ExpiryTime rescind.Millis
 
 	// Waiting is a pending cutoff: records on disk that expire by then are deleted after a waiting period. Waited is how
 	// long the node has run since that period began.

@@ -33,7 +33,7 @@ type Disk interface {
 
 	LoadShards(now rescind.Millis, take func([]rescind.Record)) ([]Watermark, error)
 	Notes() ([]Note, error)
-	Roll() ([]byte, error)
+	MemberConfig() ([]byte, error)
 	Clock() (Clock, error)
 
 	Commit(b Batch) error

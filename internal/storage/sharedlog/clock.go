@@ -28,7 +28,7 @@ type clocks struct {
 	outgoing atomic.Pointer[durable.Clock] // sent with this node's marks; nil: none is sent
 }
 
-// Clock returns the expiry clock from the latest mark that carried one, whichever node wrote it. Only Confirmed and
+// Clock returns the expiry clock from the latest mark that carried one, whichever node wrote it. Only ExpiryTime and
 // Trials are set. Call Clock after Load.
 func (l *Log) Clock() (durable.Clock, error) {
 	if c := l.clocks.received.Load(); c != nil {
@@ -37,7 +37,7 @@ func (l *Log) Clock() (durable.Clock, error) {
 	return durable.Clock{}, nil
 }
 
-// KeepClock stores c.Confirmed and c.Trials with this node's next marks. After a call with the zero Clock, the
+// KeepClock stores c.ExpiryTime and c.Trials with this node's next marks. After a call with the zero Clock, the
 // marks carry no clock. KeepClock does no I/O and never fails.
 func (l *Log) KeepClock(c durable.Clock) error {
 	if c == (durable.Clock{}) {
@@ -59,7 +59,7 @@ func (l *Log) markHeaders(s *stream, n uint64) nats.Header {
 	if c == nil {
 		return nil
 	}
-	plain := append(appendNumbers(clockPrefix(s.id, l.identity.Origin, n), uint64(c.Confirmed)), c.Trials...)
+	plain := append(appendNumbers(clockPrefix(s.id, l.identity.Origin, n), uint64(c.ExpiryTime)), c.Trials...)
 	return nats.Header{clockHeader: {base64.RawURLEncoding.EncodeToString(l.cfg.Keys[l.sealingKey()].Seal(plain))}}
 }
 
@@ -76,5 +76,5 @@ func (l *Log) takeClock(m jetstream.Msg, of mark) {
 		return
 	}
 	confirmed := max(0, rescind.Millis(binary.BigEndian.Uint64(rest)))
-	l.clocks.received.Store(&durable.Clock{Confirmed: confirmed, Trials: string(rest[8:])})
+	l.clocks.received.Store(&durable.Clock{ExpiryTime: confirmed, Trials: string(rest[8:])})
 }

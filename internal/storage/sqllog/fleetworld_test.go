@@ -225,7 +225,7 @@ func (r *replica) send(out gossip.Outgoing) {
 
 // isRequestOrReply reports whether the heartbeat b belongs to an acknowledgement. Any other has its sender's own entry.
 func isRequestOrReply(out gossip.Outgoing, b *gossip.Heartbeat) bool {
-	return !slices.ContainsFunc(b.Views, func(v gossip.VectorEntry) bool { return v.Origin == out.Message.From })
+	return !slices.ContainsFunc(b.Vector, func(v gossip.VectorEntry) bool { return v.Origin == out.Message.From })
 }
 
 // propose begins a logout. The result is closed when the log holds it.

@@ -30,7 +30,7 @@ func (l *Log) maintain(ctx context.Context, list List) {
 		Log:       l,
 		list:      list,
 		tidyAt:    l.cfg.Steady() + 5*time.Second,
-		expiredAt: min(l.Clock().Confirmed, rescind.MillisOf(l.cfg.Now())),
+		expiredAt: min(l.Clock().ExpiryTime, rescind.MillisOf(l.cfg.Now())),
 	}
 
 	pauses := retry.Backoff(time.Second, time.Minute)
@@ -105,7 +105,7 @@ func (m *maintenance) finish(ctx context.Context) {
 // work does what is due. A recovery comes first, and nothing else is done until it has ended.
 func (m *maintenance) work(ctx context.Context) error {
 	clock, isTrusted := m.list.Clock()
-	m.expiredAt = max(m.expiredAt, clock.Confirmed)
+	m.expiredAt = max(m.expiredAt, clock.ExpiryTime)
 
 	if m.recovery.isInProgress() {
 		m.scheduleSettings(2 * time.Second) // A restore may still be filling that table.
@@ -137,7 +137,7 @@ func (m *maintenance) tidy(ctx context.Context, clock durable.Clock) error {
 	if _, err := m.write(ctx, saveClock, m.sealClock(clock), m.cfg.KeyCheck[:]); err != nil {
 		return err
 	}
-	if err := m.deleteExpired(ctx, clock.Confirmed); err != nil {
+	if err := m.deleteExpired(ctx, clock.ExpiryTime); err != nil {
 		return err
 	}
 	m.keepKey(ctx)
@@ -156,7 +156,7 @@ func (m *maintenance) compactIfDue(ctx context.Context, p *progress, clock durab
 		if err := m.checkExpiryClock(ctx); err != nil {
 			return err
 		}
-		return m.copyList(ctx, m.list, clock.Confirmed, p.trim)
+		return m.copyList(ctx, m.list, clock.ExpiryTime, p.trim)
 	case isTrimPending && now >= p.trim.due:
 		if err := m.deleteReplaced(ctx, p.trim); err != nil {
 			return err

@@ -252,7 +252,7 @@ func (n *node) Len() (size int) {
 }
 
 func (n *node) Clock() (c durable.Clock, _ bool) {
-	n.world.change(func() { c.Confirmed = rescind.MillisOf(time.Now().Add(n.ahead)) })
+	n.world.change(func() { c.ExpiryTime = rescind.MillisOf(time.Now().Add(n.ahead)) })
 	return c, true
 }
 

@@ -269,7 +269,7 @@ func (l *Log) writeBack(ctx context.Context, scan *rescan, list List) error {
 	}
 
 	clock, _ := list.Clock()
-	for part := range partsOf(list, clock.Confirmed) {
+	for part := range partsOf(list, clock.ExpiryTime) {
 		missing, isCurrent, err := l.awaitTurnToWrite(ctx, scan, part)
 		if err != nil || !isCurrent {
 			return err

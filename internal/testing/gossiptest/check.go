@@ -259,8 +259,8 @@ func (d disk) refuses(r rescind.Record) bool {
 // heartbeat.
 func (s *Sim) usualStaleness() time.Duration {
 	turns := 1
-	if s.opt.HeartbeatViews > 0 {
-		turns = (len(s.nodes) + s.opt.HeartbeatViews - 1) / s.opt.HeartbeatViews
+	if s.opt.HeartbeatEntries > 0 {
+		turns = (len(s.nodes) + s.opt.HeartbeatEntries - 1) / s.opt.HeartbeatEntries
 	}
 	return time.Duration(3+turns) * gossip.HeartbeatEvery
 }

@@ -52,7 +52,7 @@ func (s *Sim) openDataDir(n *node, previous gossip.Position) (disk, error) {
 	if err != nil {
 		return disk{}, err
 	}
-	found.clock = cmp.Or(clock.Confirmed, n.disk.clock)
+	found.clock = cmp.Or(clock.ExpiryTime, n.disk.clock)
 	for _, f := range watermarks {
 		found.watermarks[gossip.Origin(f.Origin)] = f.Position
 	}

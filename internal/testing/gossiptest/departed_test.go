@@ -25,7 +25,7 @@ func (p *passers) pass(except func(i int) bool) {
 	batch := p.proposed(key, record)
 	for to, n := range p.nodes {
 		for i, body := range []gossip.Body{
-			&gossip.Heartbeat{N: 1, Name: "passer", Synced: true, Head: 1, Views: []gossip.VectorEntry{
+			&gossip.Heartbeat{N: 1, Name: "passer", Synced: true, Head: 1, Vector: []gossip.VectorEntry{
 				{Origin: n.origin, At: gossip.Position{Epoch: n.disk.epoch}, Echo: n.heartbeatN}}},
 			batch,
 			&gossip.Leave{Head: 1},
@@ -194,7 +194,7 @@ func TestWhoLeftStaysGone(t *testing.T) {
 // A member that was partitioned while another joined, revoked and left receives all of that member's records.
 func TestPassedWhileCutOff(t *testing.T) {
 	t.Parallel()
-	p := newPassers(t, Options{Nodes: 3, HeartbeatViews: 2})
+	p := newPassers(t, Options{Nodes: 3, HeartbeatEntries: 2})
 	p.run(2 * time.Second)
 	for i := range 2 {
 		p.cut[[2]int{2, i}], p.cut[[2]int{i, 2}] = never, never

@@ -120,7 +120,7 @@ func (s *Sim) storedLists() (text string) {
 	for _, n := range s.nodes {
 		r := n.disk.memberConfig
 		text += fmt.Sprintf("\n\t%s: list %d %v from %v, skipped %d, caught up %v, intact %v, running %v, setting %v",
-			n.name, r.List, r.Names, r.Before, r.Skipped, r.Caught, r.Whole, n.core != nil, n.setting)
+			n.name, r.List, r.Names, r.Before, r.Skipped, r.Caught, r.Intact, n.core != nil, n.setting)
 	}
 	return text
 }

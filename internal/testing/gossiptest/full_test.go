@@ -20,7 +20,7 @@ func TestFullClusterTellsJoiners(t *testing.T) {
 	if s.nodes[3].core.Synced() {
 		t.Error("a fourth of three members is ready")
 	}
-	if room, told := s.nodes[0].core.Stats().Room, s.nodes[0].core.Stats().TurnedAway; room != 2 || told == 0 {
+	if room, told := s.nodes[0].core.Stats().Capacity, s.nodes[0].core.Stats().TurnedAway; room != 2 || told == 0 {
 		t.Errorf("there is room for %d other members, want 2; %d messages were turned away", room, told)
 	}
 	s.writes(2, 5)

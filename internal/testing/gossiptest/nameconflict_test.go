@@ -124,7 +124,7 @@ func TestDataDirReplacedBeforeTheBootstrap(t *testing.T) {
 	s.up(2)
 	s.run(5 * time.Second)
 	for _, i := range []int{1, 2, x} {
-		if q := s.quorum(i); !q.Whole {
+		if q := s.quorum(i); !q.IsVoter {
 			t.Errorf("%s: %s", s.nodes[i].name, q.Blocked)
 		}
 	}
@@ -170,7 +170,7 @@ func TestNamesakeThatWasNoted(t *testing.T) {
 		s.run(time.Second)
 		s.empty(s.nodes[1])
 		s.run(10 * time.Second)
-		if s.nodes[1].disk.memberConfig.Whole {
+		if s.nodes[1].disk.memberConfig.Intact {
 			t.Error("a new folder counts on the word of two that are not a majority")
 		}
 		if err := s.nodes[1].core.Named().AcceptLoss(); err != nil {

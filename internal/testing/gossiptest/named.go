@@ -209,7 +209,7 @@ func (s *Sim) remembered(n *node) bool {
 // others counts the members, other than n, that have an intact data directory and satisfy the given predicate.
 func (s *Sim) others(n *node, is func(*node) bool) (count int) {
 	for _, q := range s.nodes[:s.opt.Nodes] {
-		if q != n && q.disk.memberConfig.Whole && q.disk.memberConfig.Number > q.void && is(q) {
+		if q != n && q.disk.memberConfig.Intact && q.disk.memberConfig.Number > q.void && is(q) {
 			count++
 		}
 	}

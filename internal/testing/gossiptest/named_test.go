@@ -19,7 +19,7 @@ var namedBack = flag.Float64("sim.namedback", 0.3,
 // namedDay returns the options for a seed, for a cluster of named members.
 func namedDay(seed uint64) Options {
 	opt := Day(seed)
-	opt.Named, opt.Store, opt.HeartbeatViews, opt.Night, opt.ForgetAfter = true, false, 0, 0, 0
+	opt.Named, opt.Store, opt.HeartbeatEntries, opt.Night, opt.ForgetAfter = true, false, 0, 0, 0
 	opt.Rollback = *namedBack
 	opt.Part = []float64{0, 0.001, 0.002}[seed/3%3]
 	opt.Nodes = 3
@@ -29,7 +29,7 @@ func namedDay(seed uint64) Options {
 	opt.Day = 8 * time.Second
 	opt.Wipe = []float64{0, 0.001, 0.002}[seed%3]
 	opt.Ghost = 0.5
-	opt.HeartbeatViews = 1 // Named members must send the full vector anyway.
+	opt.HeartbeatEntries = 1 // Named members must send the full vector anyway.
 	if seed%5 == 4 {
 		opt.Nodes, opt.Change, opt.Rollback = 4+int(seed/5%2), 0.001*float64(1+seed/10%3), 0
 	}
@@ -162,7 +162,7 @@ func TestStatusOfABootstrap(t *testing.T) {
 
 	s.up(2)
 	var reasons string
-	for s.now < time.Minute && !s.quorum(0).Whole {
+	for s.now < time.Minute && !s.quorum(0).IsVoter {
 		s.run(time.Nanosecond)
 		reasons += s.quorum(0).Blocked + "\n"
 	}
@@ -176,7 +176,7 @@ func TestStatusOfABootstrap(t *testing.T) {
 func TestCopyFromTheFounding(t *testing.T) {
 	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
-	for !s.nodes[1].disk.memberConfig.Whole {
+	for !s.nodes[1].disk.memberConfig.Intact {
 		s.run(tick)
 	}
 	old := s.nodes[1].disk.clone()

@@ -17,11 +17,11 @@ var plant = flag.Bool("sim.plant", false, "inject bugs and check that the tests 
 var namedBugs = []bug{
 	{"no W1", "gossip/peer_watermarks.go", "if w.current.hasPriorEpochs {", "if w.current.epoch > 0 {"},
 	{"no W2", "gossip/peer_watermarks.go", "logged && w.committed.Before(at)", "logged && w.committed != at"},
-	{"no R1", "gossip/static.go", "b.Views = s.vector(now)", `b.Views = s.vector(now)
-		if all, most := b.Views, s.core.cfg.HeartbeatViews; receiver == 0 && len(all) > 1 {
+	{"no R1", "gossip/static.go", "b.Vector = s.vector(now)", `b.Vector = s.vector(now)
+		if all, most := b.Vector, s.core.cfg.HeartbeatEntries; receiver == 0 && len(all) > 1 {
 			next := all[1+int(b.N)*most%(len(all)-1)]
 			(&vectorAdvertiser{core: s.core}).fillRange(b, all[1:], next.Origin-1, most)
-			b.Views[0] = all[0]
+			b.Vector[0] = all[0]
 		}`},
 	{"any number will do for an incarnation (I2)", "gossip/static_state.go",
 		"= m.pending.Known[m.self].Number + 1", "= 1"},
@@ -33,12 +33,12 @@ var namedBugs = []bug{
 	{"no R2", "gossip/static_majority.go", "proof.config.Known, ", "(&MemberConfig{}).Known, "},
 	{"one witness less (I1)", "gossip/static_recovery.go", "(now, set&^self)", "(now, set|self)"},
 	{"a folder counts that is not whole (I3)", "gossip/internal/wire/memberconfig.go",
-		"r != nil && r.Whole && r.Sure", "r != nil"},
+		"r != nil && r.Intact && r.Cleared", "r != nil"},
 	{
 		"a new epoch builds on what a folder says that may have gone back",
 		"gossip/static.go",
-		"{ return b.Roll.IsVoter() }",
-		"{ return b.Roll != nil }",
+		"{ return b.MemberConfig.IsVoter() }",
+		"{ return b.MemberConfig != nil }",
 	},
 	{"received instead of durable", "gossip/peer_watermarks.go", "return w.committed, w.past, true",
 		"return s.at(), w.past, true"},

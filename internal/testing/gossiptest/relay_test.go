@@ -80,7 +80,7 @@ func TestDetoursLast(t *testing.T) {
 		"one third, far away":      {Options{Nodes: 3}, pair, 80 * time.Millisecond, 2 * time.Second},
 		"the direct way trickles":  {Options{Nodes: 3}, trickle, 0, 2 * time.Second},
 		"copies are lost":          {Options{Nodes: 3, Loss: 0.05}, pair, 0, 3 * time.Second},
-		"views take turns":         {Options{Nodes: 7, HeartbeatViews: 3}, bridge, 0, 3 * time.Second},
+		"views take turns":         {Options{Nodes: 7, HeartbeatEntries: 3}, bridge, 0, 3 * time.Second},
 		"more are missed than fit": {Options{Nodes: 21}, bridge, 0, 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -113,7 +113,7 @@ func TestStalenessCoversTheLastLogoutOfAKilledReplica(t *testing.T) {
 	isAboutKilled := func(v gossip.VectorEntry) bool { return v.Origin == killed.origin }
 	f.drops = func(to *replica, m gossip.Message) bool {
 		if b, isHeartbeat := m.Body.(*gossip.Heartbeat); isHeartbeat && m.From == witness.origin {
-			b.Views = slices.DeleteFunc(b.Views, isAboutKilled)
+			b.Vector = slices.DeleteFunc(b.Vector, isAboutKilled)
 			b.After = killed.origin
 			b.UpTo = killed.origin - 1
 		}

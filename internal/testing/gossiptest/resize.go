@@ -48,7 +48,7 @@ func (s *Sim) resized() bool {
 	return !slices.ContainsFunc(s.nodes[:s.opt.Nodes], func(n *node) bool {
 		config := n.disk.memberConfig
 		return slices.Contains(names, n.name) &&
-			(!config.Whole || config.Before != nil || !slices.Equal(config.Names, names))
+			(!config.Intact || config.Before != nil || !slices.Equal(config.Names, names))
 	})
 }
 

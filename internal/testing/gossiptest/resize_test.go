@@ -127,7 +127,7 @@ func TestFirstMemberAloneWitnessesNoReplacedDisk(t *testing.T) {
 	s.empty(s.nodes[1])
 	s.empty(s.nodes[2])
 	s.run(6 * time.Second)
-	if q := s.quorum(0); q.Before == nil || s.nodes[1].disk.memberConfig.Whole || s.nodes[2].disk.memberConfig.Whole {
+	if q := s.quorum(0); q.Before == nil || s.nodes[1].disk.memberConfig.Intact || s.nodes[2].disk.memberConfig.Intact {
 		t.Errorf("a replaced disk counts with one witness: %+v", q)
 	}
 }
@@ -147,7 +147,7 @@ func TestOldCopyOfTheFirstMemberRejoins(t *testing.T) {
 		_ = s.step() // n0 states a wrong bound until it reaches a peer, which is a known limit
 	}
 	s.run(5 * time.Second)
-	if q := s.quorum(0); q.Size != 3 || !q.Whole || s.nodes[0].disk.memberConfig.Number < 2 {
+	if q := s.quorum(0); q.Size != 3 || !q.IsVoter || s.nodes[0].disk.memberConfig.Number < 2 {
 		t.Fatalf("n0 has not rejoined as a new incarnation: %+v", q)
 	}
 	s.holdsAll(0)

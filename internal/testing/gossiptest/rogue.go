@@ -91,7 +91,7 @@ var lies = []lie{
 			views = append(views, gossip.VectorEntry{Origin: member.origin, At: at, Based: true})
 		}
 		for _, sender := range s.nodes {
-			end := &gossip.StateReply{Done: true, Views: views}
+			end := &gossip.StateReply{Done: true, Vector: views}
 			messages = append(messages, s.forged(sender, sender.disk.epoch, end))
 		}
 		return messages
@@ -152,7 +152,7 @@ func (s *Sim) rogueHeartbeat(views ...gossip.VectorEntry) []gossip.Message {
 	return []gossip.Message{
 		s.signed(
 			rogueKey,
-			&gossip.Heartbeat{N: uint64(s.now / time.Millisecond), Name: "rogue", Clock: s.trueTime(), Views: views},
+			&gossip.Heartbeat{N: uint64(s.now / time.Millisecond), Name: "rogue", Clock: s.trueTime(), Vector: views},
 		),
 	}
 }

@@ -19,7 +19,7 @@ func (s scenario) tell(said ...gossip.Message) {
 }
 
 func configOf(list uint64, known gossip.Incarnation, names ...string) *gossip.MemberConfig {
-	r := &gossip.MemberConfig{List: list, Whole: true, Sure: true, Number: 1}
+	r := &gossip.MemberConfig{List: list, Intact: true, Cleared: true, Number: 1}
 	for _, name := range names {
 		r.Entries = append(r.Entries, gossip.Entry{Name: name, InList: true, Known: known})
 	}
@@ -36,7 +36,8 @@ func TestRogueNamesMembers(t *testing.T) {
 	s.run(time.Second)
 	s.up(2)
 	s.run(2 * tick)
-	s.tell(s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "rogue", Roll: configOf(1, gossip.Incarnation{}, "x")}))
+	memberConfig := configOf(1, gossip.Incarnation{}, "x")
+	s.tell(s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "rogue", MemberConfig: memberConfig}))
 	s.run(10 * time.Second)
 	if !s.nodes[2].core.Synced() {
 		t.Error("a node that was told of other members once is not ready")
@@ -136,11 +137,11 @@ func TestRogueAmongNamed(t *testing.T) {
 					t.Fatal("no bound before")
 				}
 			}
-			s.tell(s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "n1", Roll: say(s)}))
+			s.tell(s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "n1", MemberConfig: say(s)}))
 			s.run(5 * time.Second)
 			for i, n := range s.nodes {
 				q, _ := n.core.Named().Quorum(s.now)
-				if !s.known(i) || len(q.Names) != 3 || !q.Whole {
+				if !s.known(i) || len(q.Names) != 3 || !q.IsVoter {
 					t.Errorf("n%d: bound %v, %+v", i, s.known(i), q)
 				}
 			}
@@ -155,7 +156,7 @@ func TestRogueReplacesNobody(t *testing.T) {
 	s.run(3 * time.Second)
 	for i, name := range []string{"n1", "n2"} {
 		r := configOf(1, gossip.Incarnation{Number: 9, Origin: 9}, "n0", "n1", "n2")
-		s.tell(s.signed(keyOf(i, 1<<13), &gossip.Heartbeat{N: 1, Name: name, Roll: r}))
+		s.tell(s.signed(keyOf(i, 1<<13), &gossip.Heartbeat{N: 1, Name: name, MemberConfig: r}))
 	}
 	for range 100 {
 		s.run(tick)
@@ -176,11 +177,11 @@ func TestRogueUnderANameThatIsDown(t *testing.T) {
 	s.run(2 * time.Second)
 	r := configOf(1, gossip.Incarnation{}, "n0", "n1", "n2")
 	r.Number = 5
-	s.tell(s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "n1", Roll: r}))
+	s.tell(s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "n1", MemberConfig: r}))
 	s.run(3 * time.Second)
 	s.up(1)
 	s.run(3 * time.Second)
-	if q, _ := s.nodes[1].core.Named().Quorum(s.now); !q.Whole || !s.known(1) {
+	if q, _ := s.nodes[1].core.Named().Quorum(s.now); !q.IsVoter || !s.known(1) {
 		t.Errorf("n1 does not count any more: %+v", q)
 	}
 }
@@ -197,7 +198,7 @@ func TestInventedDataDirsOfNamed(t *testing.T) {
 	s.run(3 * time.Second)
 	for i := range 20 {
 		r := configOf(1, gossip.Incarnation{}, "n0", "n1", "n2")
-		m := s.signed(keyOf(i, 1<<13), &gossip.Heartbeat{N: 1, Name: "n1", Roll: r})
+		m := s.signed(keyOf(i, 1<<13), &gossip.Heartbeat{N: 1, Name: "n1", MemberConfig: r})
 		// Deliver to one node after another, so that a node that forgets an origin learns of it again from the others.
 		for to := range 3 {
 			at := s.now + time.Duration(1+100*to)*tick
@@ -237,7 +238,7 @@ func TestCompromisedMemberOnce(t *testing.T) {
 				views = append(views, gossip.VectorEntry{Origin: of.origin, At: at, Based: true, Echo: 11})
 			}
 			m := gossip.Message{From: n.origin, Epoch: n.disk.epoch, Clock: s.trueTime(),
-				Body: &gossip.Heartbeat{N: 1 << 20, Name: "n1", Clock: s.trueTime(), Roll: memberConfig, Views: views}}
+				Body: &gossip.Heartbeat{N: 1 << 20, Name: "n1", Clock: s.trueTime(), MemberConfig: memberConfig, Vector: views}}
 			m.Sign(n.key)
 			s.down(1)
 			for _, to := range []int{0, 2} {
@@ -247,7 +248,7 @@ func TestCompromisedMemberOnce(t *testing.T) {
 			for _, i := range []int{0, 2} {
 				q, _ := s.nodes[i].core.Named().Quorum(s.now)
 				asOf, known := s.nodes[i].core.Staleness(s.now)
-				if !known || s.now-asOf > time.Second || len(q.Names) != 3 || !q.Whole {
+				if !known || s.now-asOf > time.Second || len(q.Names) != 3 || !q.IsVoter {
 					t.Errorf("n%d: bound %v, %v, %+v", i, known, s.now-asOf, q)
 				}
 			}

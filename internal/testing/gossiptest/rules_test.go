@@ -80,7 +80,7 @@ func TestRuleOfTheReplaced(t *testing.T) {
 func TestRuleOfAllStreams(t *testing.T) {
 	t.Parallel()
 	for writer := 2; writer < 6; writer++ {
-		s := scenario{New(1, Options{Nodes: 6, HeartbeatViews: 1, Commit: 4 * time.Millisecond}), t}
+		s := scenario{New(1, Options{Nodes: 6, HeartbeatEntries: 1, Commit: 4 * time.Millisecond}), t}
 		s.run(5 * time.Second)
 		s.down(1)
 		s.writes(writer, 3)

@@ -45,7 +45,7 @@ func Day(seed uint64) Options {
 		opt.Slow = 0.3
 	}
 	if seed%4 == 1 {
-		opt.HeartbeatViews = 2
+		opt.HeartbeatEntries = 2
 	}
 	if seed%3 == 1 {
 		opt.Leave = 0.002

@@ -20,10 +20,10 @@ import (
 // Options configures the cluster and the faults of a simulation. Each float64 field is a probability, and a tick is
 // 2 ms of virtual time.
 type Options struct {
-	ForgetAfter    time.Duration // sets gossip.Config.ForgetAfter; 0 means one hour
-	HeartbeatViews int           // sets gossip.Config.HeartbeatViews
-	MaxPeers       int           // sets gossip.Config.MaxPeers
-	MaxMembers     int           // sets gossip.Config.MaxMembers
+	ForgetAfter      time.Duration // sets gossip.Config.ForgetAfter; 0 means one hour
+	HeartbeatEntries int           // sets gossip.Config.HeartbeatEntries
+	MaxPeers         int           // sets gossip.Config.MaxPeers
+	MaxMembers       int           // sets gossip.Config.MaxMembers
 
 	Nodes     int
 	Day       time.Duration // how long faults are injected
@@ -311,24 +311,24 @@ func (s *Sim) open(n *node) {
 		n.others = nil // With named members, checkBound applies instead.
 	}
 	n.core = gossip.New(gossip.Config{
-		Origin:         n.origin,
-		Key:            n.key,
-		Epoch:          n.disk.epoch,
-		Name:           n.name,
-		Members:        s.membership(n),
-		Previous:       previous,
-		Watermarks:     maps.Clone(loaded.watermarks),
-		Notes:          maps.Clone(loaded.notes),
-		Complete:       n.disk.complete,
-		Founder:        n.disk.founder,
-		ForgetAfter:    cmp.Or(s.opt.ForgetAfter, time.Hour),
-		CompareEvery:   2 * time.Second,
-		HeartbeatViews: s.opt.HeartbeatViews,
-		MaxPeers:       s.opt.MaxPeers,
-		MaxMembers:     s.opt.MaxMembers,
-		Confirmed:      loaded.clock,
-		ClockTrials:    n.disk.trials,
-		BelieveAfter:   s.opt.Believe,
+		Origin:           n.origin,
+		Key:              n.key,
+		Epoch:            n.disk.epoch,
+		Name:             n.name,
+		Members:          s.membership(n),
+		Previous:         previous,
+		Watermarks:       maps.Clone(loaded.watermarks),
+		Notes:            maps.Clone(loaded.notes),
+		Complete:         n.disk.complete,
+		Founder:          n.disk.founder,
+		ForgetAfter:      cmp.Or(s.opt.ForgetAfter, time.Hour),
+		CompareEvery:     2 * time.Second,
+		HeartbeatEntries: s.opt.HeartbeatEntries,
+		MaxPeers:         s.opt.MaxPeers,
+		MaxMembers:       s.opt.MaxMembers,
+		ExpiryTime:       loaded.clock,
+		ClockTrials:      n.disk.trials,
+		BelieveAfter:     s.opt.Believe,
 	}, s.now, s.wall(n))
 	n.own, n.acknowledged, n.commit, n.tickAt, n.changed = nil, 0, nil, s.now, true
 	s.note("n%d starts in epoch %d with %d records", n.index, n.disk.epoch, len(n.disk.records))

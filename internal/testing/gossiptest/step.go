@@ -121,7 +121,7 @@ func (s *Sim) keepClock(n *node, expiryTime rescind.Millis) {
 	n.disk.clock = expiryTime
 	if n.dataDir != nil {
 		s.broken = errors.Join(s.broken, n.dataDir.store.Drop(expiryTime),
-			n.dataDir.store.KeepClock(diskstore.Clock{Confirmed: expiryTime}))
+			n.dataDir.store.KeepClock(diskstore.Clock{ExpiryTime: expiryTime}))
 	}
 }
 
@@ -255,8 +255,8 @@ func (s *Sim) persist(n *node) {
 	n.disk.own = n.commit.Own
 	maps.Copy(n.disk.watermarks, n.commit.Watermarks)
 	maps.Copy(n.disk.notes, n.commit.Notes)
-	if n.commit.Roll != nil {
-		n.disk.memberConfig = *n.commit.Roll
+	if n.commit.MemberConfig != nil {
+		n.disk.memberConfig = *n.commit.MemberConfig
 		s.broken = errors.Join(s.broken, s.checkOneList(n))
 	}
 	for _, o := range n.commit.Forget {

@@ -28,11 +28,11 @@ type System[S comparable] interface {
 
 // A Result is the outcome of [Explore].
 type Result struct {
-	States   int      // the number of states visited
-	Depth    int      // the number of steps to the last state visited
-	Whole    bool     // Every reachable state was visited.
-	Violated bool     // The last state visited breaks the safety property.
-	Trace    []string // a shortest sequence of steps to that state
+	States     int      // the number of states visited
+	Depth      int      // the number of steps to the last state visited
+	Exhaustive bool     // Every reachable state was visited.
+	Violated   bool     // The last state visited breaks the safety property.
+	Trace      []string // a shortest sequence of steps to that state
 }
 
 // String summarizes the result, including the counterexample if there is one.
@@ -41,7 +41,7 @@ func (r Result) String() string {
 	case r.Violated:
 		trace := strings.Join(r.Trace, "\n  ")
 		return fmt.Sprintf("VIOLATED after %d states, in %d steps:\n  %s", r.States, len(r.Trace), trace)
-	case r.Whole:
+	case r.Exhaustive:
 		return fmt.Sprintf("holds in all %d states, up to %d steps deep", r.States, r.Depth)
 	}
 	return fmt.Sprintf("no violation in %d states, complete to %d steps", r.States, r.Depth-1)
@@ -75,7 +75,7 @@ func Explore[S comparable](sys System[S], most int) Result {
 			}
 		}
 		if len(next) == 0 {
-			return Result{States: len(v.prints), Depth: depth, Whole: true}
+			return Result{States: len(v.prints), Depth: depth, Exhaustive: true}
 		}
 		first += uint32(len(layer))
 		layer = next

@@ -109,9 +109,9 @@ func TestHolds(t *testing.T) {
 			r := Explore(&c.sys, c.size.limit())
 			t.Logf("%v, %v", r, time.Since(began).Round(time.Millisecond))
 			switch {
-			case r.Violated || !r.Whole && c.size != huge:
+			case r.Violated || !r.Exhaustive && c.size != huge:
 				t.Fail()
-			case !r.Whole:
+			case !r.Exhaustive:
 				t.Skip("it has more states than -model.most, so it is not proved")
 			}
 		})

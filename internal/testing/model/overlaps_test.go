@@ -31,7 +31,7 @@ func TestOverlapsHold(t *testing.T) {
 				t.Skip("takes minutes; run it with -model.full")
 			}
 			r := Explore(&c.sys, c.size.limit())
-			if t.Log(r); r.Violated || !r.Whole && c.size != huge {
+			if t.Log(r); r.Violated || !r.Exhaustive && c.size != huge {
 				t.Fail()
 			}
 		})

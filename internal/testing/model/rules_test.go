@@ -47,7 +47,7 @@ func (m machine[S]) Tell(s *S, step Step) (told string) {
 func holdsWithoutBug[S comparable](t *testing.T, with func(plant string) machine[S], plants ...string) {
 	for _, plant := range append([]string{""}, plants...) {
 		r := Explore(with(plant), 1<<22)
-		if t.Logf("%q: %v", plant, r); plant == "" && !r.Whole || plant != "" && !r.Violated {
+		if t.Logf("%q: %v", plant, r); plant == "" && !r.Exhaustive || plant != "" && !r.Violated {
 			t.Fail()
 		}
 	}

@@ -35,7 +35,7 @@ func (d *BlankDisk) Identity() durable.Identity { return d.id }
 func (*BlankDisk) Stats() durable.Stats           { return durable.Stats{} }
 func (*BlankDisk) Close() error                   { return nil }
 func (*BlankDisk) Notes() ([]durable.Note, error) { return nil, nil }
-func (*BlankDisk) Roll() ([]byte, error)          { return nil, nil }
+func (*BlankDisk) MemberConfig() ([]byte, error)  { return nil, nil }
 func (*BlankDisk) Clock() (durable.Clock, error)  { return durable.Clock{}, nil }
 func (*BlankDisk) Commit(durable.Batch) error     { return nil }
 func (*BlankDisk) KeepClock(durable.Clock) error  { return nil }

@@ -23,7 +23,7 @@ func describeQuorum(v admin.ClusterStatus) string {
 	if len(q.Before) > 0 {
 		words = append(words, "a majority of the previous member list is also needed: "+strings.Join(q.Before, ", "))
 	}
-	if !q.Whole {
+	if !q.IsVoter {
 		words = append(words, "this node does not count toward the majority")
 	}
 	if len(q.Missing) > 0 {
