@@ -78,5 +78,5 @@ func (s *nodeState) expiryClock() (c durable.Clock, trusted bool) {
 	if v == nil || !v.ExpiryTrusted {
 		return c, false
 	}
-	return durable.Clock{Confirmed: v.ExpiryTime, Trials: string(v.ClockTrials.Encode())}, true
+	return durable.Clock{ExpiryTime: v.ExpiryTime, Trials: string(v.ClockTrials.Encode())}, true
 }

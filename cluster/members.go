@@ -23,7 +23,7 @@ type Quorum struct {
 func quorumOf(q *gossip.Quorum) *Quorum {
 	return &Quorum{
 		List: q.List, Names: q.Names, Before: q.Before, Size: q.Size, Need: q.Need,
-		Reached: q.Reached, Missing: q.Missing, Whole: q.Whole,
+		Reached: q.Reached, Missing: q.Missing, Whole: q.IsVoter,
 	}
 }
 

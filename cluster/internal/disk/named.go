@@ -40,7 +40,7 @@ const quorumEvery = 100 * time.Millisecond
 func (m *namedDisks) Start(cfg gossip.Config) (*gossip.Core, error) {
 	members := &gossip.Membership{Names: m.cfg.Members, Bootstrap: m.cfg.Bootstrap}
 	rand.Read(members.Fresh[:]) // rand.Read never fails.
-	stored, err := m.dir.Roll()
+	stored, err := m.dir.MemberConfig()
 	if err != nil {
 		return nil, err
 	}

@@ -56,7 +56,7 @@ func Open(cfg Config, member store.Member) store.Store {
 // Load starts the expiry clock at the wall clock's time. Without a stored time, a node would expire nothing during its
 // first hour, and replicas that live for less than an hour would pass on a list that only grows.
 func (m *replicas) Load(context.Context, *filter.Set, func(rescind.Record)) (store.Loaded, error) {
-	return store.Loaded{Clock: durable.Clock{Confirmed: rescind.MillisOf(m.cfg.Now())}}, nil
+	return store.Loaded{Clock: durable.Clock{ExpiryTime: rescind.MillisOf(m.cfg.Now())}}, nil
 }
 
 func (*replicas) Commit(context.Context, durable.Batch) error { return nil }

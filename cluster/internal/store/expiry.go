@@ -30,7 +30,7 @@ func Every(ctx context.Context, interval time.Duration, f func()) {
 // trusted time that the node stored. If the wall clock has been set back, the node thus reloads any records that it
 // expired too early and that are still in the storage.
 func LoadCutoff(stored durable.Clock, now time.Time) rescind.Millis {
-	return min(stored.Confirmed, rescind.MillisOf(now))
+	return min(stored.ExpiryTime, rescind.MillisOf(now))
 }
 
 // The interval between deletions of expired records starts at firstDrop and doubles up to DropEvery.
