@@ -157,6 +157,8 @@ func (m *memoryMembership) advance(now time.Duration) {
 
 // finishCopy takes the start time of the downloaded list once this node has caught up with a holder of that list. If
 // no such holder is alive, the download is useless, because it lacks the logouts that came after it.
+//
+// The holder may itself be stale, so this node also waits for the records of stopped replicas that other peers hold.
 func (m *memoryMembership) finishCopy(now time.Duration) {
 	c := m.core
 	mayFinish := !c.wall.isOff(now) && !c.antiEntropy.isVerifying() && !c.awaitsPeer(now) && !m.expectsPeer(now)
@@ -169,7 +171,7 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 		// A stopped holder can count as alive for seconds, through slow or relayed heartbeats. Its version vector is old
 		// by then, so only a recent echo shows that the copy is current.
 		isRecent := now-p.bound.asOf < aliveWithin+HeartbeatEvery*time.Duration(c.heartbeats.pace.rotation())
-		if mayFinish && isRecent && m.holdsVectorOf(p) {
+		if mayFinish && isRecent && m.holdsVectorOf(p) && !m.lacksRecordsOfStopped(now) {
 			m.start, m.coldStart, m.copied = m.copied, p.coldStart(), 0
 			m.recount(now)
 			c.heartbeats.sendBy(now)
