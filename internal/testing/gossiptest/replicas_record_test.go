@@ -40,6 +40,10 @@ type faultRecord struct {
 	// mayHaveSplit is true from a fault after which the stated limits allow two lists, until the last wall has fallen.
 	mayHaveSplit bool
 
+	// splitUntil is when the last holder thaws, if all of them froze beside a greater number of new replicas during the
+	// first deployment.
+	splitUntil time.Duration
+
 	judged int // how many good requests had to be served
 }
 
@@ -113,6 +117,7 @@ func (rec *faultRecord) check(f *fleet) error {
 	}
 	isPastLimit := f.hidesHoldersFromMost() || rec.voidAt != 0 && slices.ContainsFunc(f.replicas, f.isDroppedAlive)
 	rec.mayHaveSplit = len(f.walls) > 0 && (rec.mayHaveSplit || isPastLimit)
+	rec.excuseFrozenHolders(f)
 	for _, r := range f.replicas {
 		if r.readyAt == 0 || f.now < r.thawsAt {
 			continue
@@ -138,7 +143,7 @@ func (rec *faultRecord) checkLogouts(f *fleet, r *replica) error {
 		rec.excusedAt[r] = f.now
 	}
 	for _, l := range rec.logouts {
-		isDue := f.now-max(l.at, rec.excusedAt[r]) > maxStaleness
+		isDue := f.now-max(l.at, rec.excusedAt[r], rec.splitUntil) > maxStaleness
 		if isDue && !r.holds(l.logout) && f.verdict(r, l.issuedAt) == rescind.Valid {
 			return fmt.Errorf("%w at %s; %s confirmed it at %v", errLogoutPasses, r.name, l.by.name, l.at)
 		}
@@ -160,6 +165,33 @@ func (f *fleet) hidesHoldersFromMost() bool {
 		}
 		return apart > 0 && together > apart
 	})
+}
+
+// excuseFrozenHolders applies the same limit if all holders are frozen, and new replicas outnumber them. The holders
+// miss the second list's logouts. That list accepts the holders' tokens only during the first deployment.
+func (rec *faultRecord) excuseFrozenHolders(f *fleet) {
+	var frozen []*replica
+	var added int
+	for _, r := range f.replicas {
+		isHolder, isFrozen := isReady(r) && !isProvisional(r), f.now < r.thawsAt
+		switch {
+		case isHolder && !isFrozen:
+			return
+		case isHolder:
+			frozen = append(frozen, r)
+		case !isFrozen:
+			added++
+		}
+	}
+	if added <= len(frozen) {
+		return
+	}
+	for _, r := range frozen {
+		rec.excusedAt[r] = r.thawsAt
+		if f.wall(r) < f.emptyUntil {
+			rec.splitUntil = max(rec.splitUntil, r.thawsAt)
+		}
+	}
 }
 
 // isDroppedAlive reports whether DNS has dropped the address of the running replica r. A late DNS also does that
