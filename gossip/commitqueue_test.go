@@ -47,7 +47,8 @@ func TestCommitQueueDefersMetadata(t *testing.T) {
 }
 
 func TestFixedMembersCommitPeersRecordsAtOnceOnAnIdleDisk(t *testing.T) {
-	q := staticMember(nil).core.commits
+	members := &Membership{Names: []string{"a", "b", "c"}}
+	q := New(Config{Origin: 9, Epoch: 5, Name: "a", ForgetAfter: time.Hour, Members: members}, 0, 0).commits
 	q.start(machineTime, &Commit{})
 	q.finish(false)
 	q.add(blankRecords(1))

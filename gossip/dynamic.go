@@ -145,8 +145,6 @@ func (d *dynamicMembership) capacity() int {
 	return cfg.MaxPeers
 }
 
-func (d *dynamicMembership) peerLeft(p *peer) { d.core.ackGate.peerLeft(d.core.tickedAt, p) }
-
 func (d *dynamicMembership) prune(now time.Duration) {
 	d.pruneUnreachable(now)
 	d.pruneEnded(now)
@@ -227,11 +225,7 @@ func (d *dynamicMembership) fillVector(now time.Duration, receiver Origin, b *He
 
 func (d *dynamicMembership) needsFastHeartbeats() bool { return false }
 
-func (d *dynamicMembership) afterBroadcast(now time.Duration) { d.advertiser.guide(now) }
-
 func (d *dynamicMembership) trustsPrevious(*Heartbeat) bool { return true }
-
-func (d *dynamicMembership) peerResumed(p *peer) { d.advertiser.oweFullVector(p) }
 
 // checkOwnRollback detects that this node's data directory has lost records, for example by being restored from a
 // backup. The evidence is a heartbeat b whose sender holds more records from this node's earlier process runs than this
@@ -250,8 +244,6 @@ func (d *dynamicMembership) checkOwnRollback(now time.Duration, b *Heartbeat) {
 		c.antiEntropy.requireVerification(now)
 	}
 }
-
-func (d *dynamicMembership) observeEntry(v VectorEntry) { d.advertiser.observeEntry(v) }
 
 func (d *dynamicMembership) observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat) {
 	d.checkOwnRollback(now, b.Heartbeat)

@@ -14,9 +14,10 @@ import (
 //   - storeMembership is a dynamicMembership for nodes with storage, which take such a list over.
 //   - staticMembership has a configured list of names, and works with majorities of that list.
 //
-// Only the exported methods that apply to a single kind of membership ask which implementation they have. Several other
-// parts of the protocol do ask whether Config.Memory is set, chiefly the pace of heartbeats (pace.go) and the sampling
-// of acknowledgements (confirm.go). The methods of the interface are grouped by their caller.
+// The exported methods that apply to a single kind of membership ask which implementation they have. So does the
+// heartbeater, because only the dynamic kinds have a vectorAdvertiser and need a witness (see ackGate). Several other
+// parts of the protocol ask whether Config.Memory is set, chiefly the pace of heartbeats (pace.go) and the sampling of
+// acknowledgements (confirm.go). The methods of the interface are grouped by their caller.
 type membership interface {
 	admissionPolicy
 	heartbeatPolicy
@@ -40,9 +41,6 @@ type admissionPolicy interface {
 	// capacity returns the maximum number of other members that this node can track.
 	capacity() int
 
-	// peerLeft is called after p's signed Leave has been recorded.
-	peerLeft(p *peer)
-
 	// prune removes the peers that are gone from the peer table, and may leave tombstones for them. Core.Tick calls it.
 	prune(now time.Duration)
 }
@@ -64,19 +62,9 @@ type heartbeatPolicy interface {
 	// needsFastHeartbeats reports whether the membership keeps this node from slowing its heartbeats down.
 	needsFastHeartbeats() bool
 
-	// afterBroadcast is called after each periodic heartbeat, and may send additional heartbeats.
-	afterBroadcast(now time.Duration)
-
 	// trustsPrevious reports whether to believe b.Previous, the position at which the heartbeat's sender says that its
 	// previous epoch ended.
 	trustsPrevious(b *Heartbeat) bool
-
-	// peerResumed is called when p becomes reachable again, that is, for p's first recent heartbeat after a silence.
-	peerResumed(p *peer)
-
-	// observeEntry is called for each entry in the version vector of a peer's heartbeat, except for the entry about
-	// this node. It is not called if the heartbeat may be late or replayed.
-	observeEntry(v VectorEntry)
 
 	// observeHeartbeat is called for each new heartbeat from p, after all other processing of that heartbeat.
 	observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat)

@@ -48,19 +48,6 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	}
 }
 
-// TestMembersAreChecked checks that a member list has one name, or three to nine distinct names.
-func TestMembersAreChecked(t *testing.T) {
-	names := []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"}
-	for n := range names {
-		if ok := CheckMembers(names[:n]) == nil; ok != (n == 1 || n >= 3 && n <= MaxMembers) {
-			t.Errorf("a list of %d members is accepted: %v", n, ok)
-		}
-	}
-	if CheckMembers(names) == nil || CheckMembers([]string{"a", "a", "b"}) == nil {
-		t.Error("a list of ten, or one with a name twice, is accepted")
-	}
-}
-
 func TestRetiredPeerResumesFromItsWatermark(t *testing.T) {
 	peers := emptyPeerTable(1)
 	p := peers.restore(0, 1, pos(5, 7), StoredPeer{Name: "n1", Epoch: 5})

@@ -8,7 +8,7 @@ package gossip
 //   - W1. A node acknowledges a watermark only if it has committed that watermark and holds the base.
 //   - W2. An entry of the version vector never decreases, even after a new epoch or a restart.
 //
-// # Majorities of named members (static_majority.go)
+// # Majorities of named members (internal/named/majority.go)
 //
 // With cluster.members, the cluster is a list of n names, and a majority is q = n/2 + 1 members, rounded down. Raft
 // assumes that a member never loses its disk. These rules allow for a disk that is replaced or restored, so they need
@@ -29,7 +29,7 @@ package gossip
 //   - R2. A node sends a heartbeat at time s, and waits for echoes from q - 1 other voters whose set is not void. Once
 //     the node holds everything in their vectors, its bound is now - s, because any two majorities overlap.
 //
-// # A new data directory (static_recovery.go)
+// # A new data directory (internal/named/recovery.go)
 //
 // A member with an empty directory may have forgotten records that it acknowledged, so it must recover them before it
 // votes.
@@ -46,7 +46,7 @@ package gossip
 // A witness does not give a name to a new directory while it can still reach the name's old directory. A witness that
 // has just started cannot tell, so it replaces no incarnation until 1.25 s after it has received its first heartbeat.
 //
-// # Overlapping changes of the list (static_list.go, static_competing.go)
+// # Overlapping changes of the list (internal/named/list.go and competing.go)
 //
 //   - L1. A voter holds one proposal for each number, and never lowers its number.
 //   - L2. A node gives up its list only for one of at least the same rank (see memberList.rank), or for one that needs

@@ -49,10 +49,13 @@ func (s *echoState) observeHead(head uint64) {
 }
 
 // record queues an echo. countsUs is true if the peer says that its staleness bound covers this node.
+//
+// If the queue is full, e replaces the newest echo. The oldest echoes are kept, because otherwise the staleness bound
+// would never advance while a stream grows faster than it is repaired.
 func (s *echoState) record(e echo, countsUs bool) {
 	s.echoes, s.countsUs = true, countsUs
 	s.echoedAt = e.sent
-	s.pending = queueEcho(s.pending, e)
+	s.pending = append(s.pending[:min(len(s.pending), maxPending-1)], e)
 }
 
 // takeProven removes the pending echoes for which this node holds the peer's stream up to echo.head. It returns the
@@ -80,13 +83,6 @@ func (s *echoState) coversUs() bool { return s.countsUs }
 
 // initialHead returns the stream length that the peer had announced by the time of its first echo.
 func (s *echoState) initialHead() uint64 { return s.headAtFirstEcho }
-
-// queueEcho appends e to a queue of pending echoes. If the queue is full, e replaces the newest element. The oldest
-// echoes are kept, because otherwise the staleness bound would never advance while a stream grows faster than it is
-// repaired.
-func queueEcho[E any](queue []E, e E) []E {
-	return append(queue[:min(len(queue), maxPending-1)], e)
-}
 
 // proveEchoes advances p's staleness bound. Each pending echo carries the length that p's stream had when p sent the
 // echo. The echo advances the bound once this node holds p's stream up to that length.

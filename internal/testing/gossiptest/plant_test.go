@@ -23,15 +23,15 @@ var namedBugs = []bug{
 			(&vectorAdvertiser{core: s.core}).fillRange(b, all[1:], next.Origin-1, most)
 			b.Vector[0] = all[0]
 		}`},
-	{"any number will do for an incarnation (I2)", "gossip/static_state.go",
+	{"any number will do for an incarnation (I2)", "gossip/internal/named/state.go",
 		"= m.pending.Known[m.self].Number + 1", "= 1"},
-	{"incarnations are not adopted (I2)", "gossip/static_state.go", "known.Before(e.Known) && isPlausible",
-		"e.Name == m.self && known.Before(e.Known) && isPlausible"},
-	{"a new list is in force at once", "gossip/static_reconfig.go", "after.IsMajority(caught) {",
+	{"incarnations are not adopted (I2)", "gossip/internal/named/state.go",
+		"known.Before(e.Known) && isPlausible", "e.Name == m.self && known.Before(e.Known) && isPlausible"},
+	{"a new list is in force at once", "gossip/internal/named/reconfig.go", "after.IsMajority(caught) {",
 		"after.Names() != nil || after.IsMajority(caught) {"},
-	{"no W3", "gossip/static_peer.go", "return s.knew[name] }", "return Incarnation{} }"},
-	{"no R2", "gossip/static_majority.go", "proof.config.Known, ", "(&MemberConfig{}).Known, "},
-	{"one witness less (I1)", "gossip/static_recovery.go", "(now, set&^self)", "(now, set|self)"},
+	{"no W3", "gossip/internal/named/peer.go", "return s.knew[name] }", "return wire.Incarnation{} }"},
+	{"no R2", "gossip/internal/named/majority.go", "proof.config.Known, ", "(&wire.MemberConfig{}).Known, "},
+	{"one witness less (I1)", "gossip/internal/named/recovery.go", "(now, set&^self)", "(now, set|self)"},
 	{"a folder counts that is not whole (I3)", "gossip/internal/wire/memberconfig.go",
 		"r != nil && r.Intact && r.Cleared", "r != nil"},
 	{
@@ -42,9 +42,9 @@ var namedBugs = []bug{
 	},
 	{"received instead of durable", "gossip/peer_watermarks.go", "return w.committed, w.past, true",
 		"return s.at(), w.past, true"},
-	{"the bound is as of the receipt of an echo", "gossip/static_majority.go", "vectorEcho{b.sent, ",
-		"vectorEcho{t.core.tickedAt, "},
-	{"a vector that is not held proves", "gossip/static_peer.go", "case !isHeld(e.vector):",
+	{"the bound is as of the receipt of an echo", "gossip/internal/named/majority.go",
+		"vectorEcho{b.SentAt, ", "vectorEcho{t.host.Now(), "},
+	{"a vector that is not held proves", "gossip/internal/named/peer.go", "case !isHeld(e.vector):",
 		"case len(e.vector) == 0:"},
 }
 
