@@ -75,7 +75,7 @@ var faultBugs = []bug{
 		"return seen.Vacated && seen.Response == survey.Refused ||"},
 	{"a clean stop costs the majority", "gossip/internal/count/members.go", "if isAtRisk &&",
 		"if false && isAtRisk &&"},
-	{"a lost member counts for 30 s", "internal/base/defaults/rules.go", "if servesStale {", "if true {"},
+	{"a lost member counts for 30 s", "internal/base/defaults/defaults.go", "if servesStale {", "if true {"},
 	{"a forgotten member needs no admission", "gossip/internal/count/members.go",
 		"c.self.Member, c.doubtedAt = false, in.Now", "c.doubtedAt = in.Now"},
 	{"a member that hears nothing is reached", "gossip/memory_staleness.go", "enteredAt) > limit",
