@@ -14,6 +14,7 @@ import (
 	"rescind/internal/replica"
 	"rescind/internal/storage/durable"
 	"rescind/internal/storage/sqllog"
+	_ "rescind/internal/testing/cleanenv"
 	"rescind/internal/testing/sqlmodel"
 )
 

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/storage/durable"
+	_ "rescind/internal/testing/cleanenv"
 )
 
 // The disk drops a record some hours of running time after memory does. It keeps a record that memory dropped by a

@@ -11,6 +11,7 @@ import (
 	"rescind/cluster/internal/store"
 	"rescind/gossip"
 	"rescind/internal/base/defaults"
+	_ "rescind/internal/testing/cleanenv"
 )
 
 func TestAStartThatIsBlockedOnNATSFails(t *testing.T) {
