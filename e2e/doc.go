@@ -1,5 +1,5 @@
-// Package e2e holds the system tests, which start Rescind as real processes. The module is outside the repository's
-// go.work, so "go test work" leaves it out. The tests need Linux. From the top of the repository:
+// Package e2e holds the system tests, which start real processes or whole servers. The module is outside the
+// repository's go.work, so "go test work" leaves it out. The tests need Linux. From the top of the repository:
 //
 //	go test -C e2e -count=1 ./...                    # all that needs neither root nor a flag
 //	go test -C e2e -count=1 ./replicas -faults short # as root: also the scenarios in network namespaces
@@ -18,6 +18,9 @@
 //	rollouts    changes of the store, the lifetime, the secret and the release under running replicas
 //	members     "rescind serve" with disks or JetStream, and its followers, under faults and load
 //	server      the command rescind, as operators and other services use it
+//	nodes       whole servers, followers and guards in one process: each entrance of a logout, settings, reloads
+//	followers   followers against real members, in one process
+//	nats        members against NATS servers with accounts, limits and several topologies, in one process
 //	samples     the Go code that teams paste from the manual, and a first rollout with users who are logged in
 //	bench       every benchmark, as small as it gets
 //	stacks      the manual's commands for the bench, against real login libraries

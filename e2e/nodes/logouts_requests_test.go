@@ -1,4 +1,4 @@
-package main
+package nodes
 
 import (
 	"bytes"
@@ -10,6 +10,10 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/spf13/cobra"
+
+	"rescind/cmd/node/internal/client"
 )
 
 // This file has the requests that the rows of TestLogouts send.
@@ -208,6 +212,13 @@ func (tr *trial) revokeByCommand(stdin string, flags ...string) answer {
 func (tr *trial) command(stdin string, args ...string) answer {
 	var out bytes.Buffer
 	args = append(args, "--addr", tr.entry.url(), "--admin-token-file", tr.file("admin.token"))
-	code := run(tr.t.Context(), args, strings.NewReader(stdin), &out, &out)
+
+	root := &cobra.Command{Use: "rescind"}
+	root.AddCommand(client.RevokeCommand(), client.SuspendCommand(), client.ReinstateCommand(), client.RestoreCommand())
+	root.SetArgs(args)
+	root.SetIn(strings.NewReader(stdin))
+	root.SetOut(&out)
+	root.SetErr(&out)
+	code := client.Execute(tr.t.Context(), root, args...)
 	return answer{replyOfExit(code, out.String()), fmt.Sprintf("exit code %d: %s", code, &out)}
 }

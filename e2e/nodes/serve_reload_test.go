@@ -1,7 +1,6 @@
-package main
+package nodes
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -10,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -21,6 +21,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"rescind/cmd/node/e2e/internal/launch"
 	"rescind/internal/testing/fixtures"
 )
 
@@ -48,19 +49,19 @@ func serveIn(t *testing.T, more string) *served {
 	put(t, s.file("admin"), "the-admin-token-0123456789")
 	put(t, s.file("node.yaml"), strings.ReplaceAll(more, "DIR", s.dir))
 	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan int, 1)
+	ended := make(chan error, 1)
 	args := []string{
-		"serve", "--config", s.file("node.yaml"), "--http.addr", s.addr, "--data.dir", s.file("data"),
+		"--config", s.file("node.yaml"), "--http.addr", s.addr, "--data.dir", s.file("data"),
 		"--shutdown.delay", "0s",
 	}
 	if isFollower := strings.Contains(more, "cluster: {follow:"); !isFollower {
 		args = append(args, alone)
 	}
-	go func() { ended <- run(ctx, args, strings.NewReader(""), io.Discard, &s.log) }()
+	go func() { ended <- runServer(ctx, args, &s.log) }()
 	t.Cleanup(func() {
 		stop()
-		if code := <-ended; code != 0 || t.Failed() {
-			t.Errorf("serve ends with %d:\n%s", code, s.log.String())
+		if err := <-ended; err != nil || t.Failed() {
+			t.Errorf("serve ends with %v:\n%s", err, s.log.String())
 		}
 	})
 	fixtures.Eventually(t, "ready", func() bool { status, _ := s.ask("GET", "/readyz", "", ""); return status == 200 })
@@ -147,11 +148,13 @@ func (s *served) want(status int, what, method, path, bearer, body string) {
 
 func hashOf(t *testing.T, use, secret string) string {
 	t.Helper()
-	var out bytes.Buffer
-	if run(t.Context(), []string{"keys", "hash", "--for", use}, strings.NewReader(secret+"\n"), &out, &out) != 0 {
-		t.Fatal(out.String())
+	cmd := exec.Command(launch.Rescind(t), "keys", "hash", "--for", use)
+	cmd.Stdin = strings.NewReader(secret + "\n")
+	got := launch.Try(t, cmd)
+	if got.Code != 0 {
+		t.Fatal(got.Output())
 	}
-	return strings.TrimSpace(out.String())
+	return strings.TrimSpace(got.Stdout)
 }
 
 const adminToken = "the-admin-token-0123456789"
@@ -289,11 +292,9 @@ func TestServeKeepsWhatWasGood(t *testing.T) {
 		s.metric("rescind_config_last_reload_successful") != "1" || s.metric("rescind_config_hash") == hash {
 		t.Error("the metrics don't tell")
 	}
-	var out bytes.Buffer
-	code := run(t.Context(),
-		[]string{"status", "--addr", s.addr, "--admin-token-file", s.file("admin")}, nil, &out, &out)
-	if code != 0 || !strings.Contains(out.String(), "changed, but need a restart: gossip.bind\n") {
-		t.Errorf("status ends with %d and prints\n%s", code, out.String())
+	status := says(t, 0, "status", "--addr", s.addr, "--admin-token-file", s.file("admin"))
+	if !strings.Contains(status, "changed, but need a restart: gossip.bind\n") {
+		t.Errorf("status prints\n%s", status)
 	}
 }
 

@@ -1,4 +1,4 @@
-package natstest_test
+package nats_test
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package main
+package nodes
 
 import (
 	"cmp"
@@ -270,7 +270,7 @@ func (n *logoutNode) start() error {
 	for _, parent := range n.parents {
 		args = append(args, "--cluster.follow", parent.feedAddr)
 	}
-	options := server.Options{Load: config.Loader{Args: args}.Load, Version: buildVersion()}
+	options := server.Options{Load: config.Loader{Args: args}.Load, Version: version}
 	s, err := server.Start(context.Background(), n.logged, options)
 	if err != nil {
 		return err

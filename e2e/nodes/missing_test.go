@@ -1,10 +1,9 @@
-package main
+package nodes
 
 import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"strings"
@@ -39,17 +38,17 @@ func (s *loneServer) restart(maxLifetime, fields string) {
 	put(s.t, s.file("node.yaml"), fmt.Sprintf("tokens: {max-lifetime: %s, issuers: [{issuer: app, allow-no-iss: true, "+
 		"hs256-secret-file: %q, %s}]}", maxLifetime, s.file("secret"), fields))
 	args := []string{
-		"serve", "--config", s.file("node.yaml"), "--http.addr", s.addr, "--data.dir", s.file("data"), alone,
+		"--config", s.file("node.yaml"), "--http.addr", s.addr, "--data.dir", s.file("data"), alone,
 		"--shutdown.delay", "0s", "--admin.token-file", s.file("admin"),
 	}
 
 	ctx, cancel := context.WithCancel(s.t.Context())
-	ended := make(chan int, 1)
-	go func() { ended <- run(ctx, args, strings.NewReader(""), io.Discard, &s.log) }()
+	ended := make(chan error, 1)
+	go func() { ended <- runServer(ctx, args, &s.log) }()
 	s.stop = sync.OnceFunc(func() {
 		cancel()
-		if code := <-ended; code != 0 {
-			s.t.Errorf("serve ends with %d:\n%s", code, s.log.String())
+		if err := <-ended; err != nil {
+			s.t.Errorf("serve ends with %v:\n%s", err, s.log.String())
 		}
 	})
 	s.t.Cleanup(s.stop)

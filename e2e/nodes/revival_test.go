@@ -1,10 +1,9 @@
-package main
+package nodes
 
 import (
 	"context"
 	"encoding/base64"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"path/filepath"
@@ -153,9 +152,7 @@ func TestAServerRefusesARenamedIssuer(t *testing.T) {
 				settings = append(settings, "--store.url", db.URL(), "--gossip.off=true")
 			}
 			trust := func(entry string) { put(t, s.file("node.yaml"), "tokens: {issuers: ["+entry+"]}") }
-			serve := func(ctx context.Context) int {
-				return run(ctx, append([]string{"serve"}, settings...), strings.NewReader(""), io.Discard, &s.log)
-			}
+			serve := func(ctx context.Context) error { return runServer(ctx, settings, &s.log) }
 			wantCheck := func(code int, text string) {
 				t.Helper()
 				if got := says(t, code, append([]string{"config", "check"}, settings...)...); !strings.Contains(got, text) {
@@ -165,7 +162,7 @@ func TestAServerRefusesARenamedIssuer(t *testing.T) {
 
 			trust(s.issuer("old"))
 			ctx, stop := context.WithCancel(t.Context())
-			ended := make(chan int, 1)
+			ended := make(chan error, 1)
 			go func() { ended <- serve(ctx) }()
 			fixtures.Eventually(t, "the ban is stored", func() bool {
 				if len(ended) > 0 {
@@ -184,11 +181,11 @@ func TestAServerRefusesARenamedIssuer(t *testing.T) {
 			<-ended
 
 			wantCheck(client.ExitUsage, "issuer-aliases")
-			if code := serve(t.Context()); code == client.ExitOK || strings.Count(s.log.String(), "issuer-aliases") < 2 {
-				t.Errorf("serve ends with %d:\n%s", code, s.log.String())
+			if err := serve(t.Context()); err == nil || strings.Count(s.log.String(), "issuer-aliases") < 2 {
+				t.Errorf("serve ends with %v:\n%s", err, s.log.String())
 			}
 			if db != nil { // A row of the refused name would make the command ask for --iss.
-				says(t, client.ExitOK, "suspend", "bob", "--database", db.URL())
+				says(t, client.ExitOK, "suspend", "--timeout=1m", "bob", "--database", db.URL())
 			}
 			trust(strings.Replace(s.issuer("new"), "{", "{issuer-aliases: [old], ", 1))
 			wantCheck(client.ExitOK, "the settings are good\n")

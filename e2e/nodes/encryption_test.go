@@ -1,11 +1,10 @@
-package main
+package nodes
 
 import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"path/filepath"
@@ -26,9 +25,7 @@ func newEncryptionKey() string {
 // TestServeEncrypts turns issuer.encryption-key-file on and changes its key while a session goes on.
 func TestServeEncrypts(t *testing.T) {
 	keys := t.TempDir()
-	if run(t.Context(), []string{"keys", "generate", "--dir", keys}, nil, io.Discard, io.Discard) != 0 {
-		t.Fatal("keys generate failed")
-	}
+	says(t, 0, "keys", "generate", "--dir", keys)
 	settings := "admin: {token-file: DIR/admin}\nchecks: {token-schemes: [Bearer, JWT]}\n" +
 		"issuer:\n  url: https://auth.example\n  keys-file: " + filepath.Join(keys, "issuer.jwks") + "\n"
 	s := serveIn(t, settings)
