@@ -1,6 +1,6 @@
 package bench
 
-// This file measures real APIs whose behaviour is known, and prints the table "Calibration" of bench/README.md.
+// This file measures real APIs whose behaviour is known, and prints a table of what the bench finds.
 
 import (
 	"flag"

@@ -33,7 +33,7 @@ const (
 //	{NAME}          the figure of bench with that name, from the newest run that has it
 //	{NAME/DIVISOR}  the same in a larger unit
 //	{NAME@RATE}     a p99 whose run does not count its calls, and made RATE of them a second
-//	{runs}          links to the runs that have supplied figures since the last {runs}, with their processors' makers
+//	{runs}          links to the runs that have supplied figures since the last {runs}, with commits and processors
 var placeholder = regexp.MustCompile(`\{([\w.]+)(?:/(\d+))?(?:@(\d+))?\}`)
 
 var firstWord = regexp.MustCompile(`\w+`)
@@ -126,9 +126,9 @@ func (runs savedRuns) fill(template string) (string, error) {
 	return page, errors.Join(failures...)
 }
 
-// link returns a link to the run, and the maker of its processor.
+// link returns a link to the run, its commit, and the maker of its processor.
 func (r savedRun) link() string {
-	return fmt.Sprintf("[%s](../figures/%[1]s) on %s", r.file, firstWord.FindString(r.Machine.CPU))
+	return fmt.Sprintf("[%s](../figures/%[1]s) (`%.8s`, %s)", r.file, r.Version, firstWord.FindString(r.Machine.CPU))
 }
 
 // checkTail fails if the figure is a p99 of too few calls.
@@ -211,9 +211,10 @@ func TestBusyAndRawRunsAreRefused(t *testing.T) {
 func TestFillFigures(t *testing.T) {
 	runs, err := runsOf(map[string]string{
 		"old.json": `{"started": "2020-01-01T00:00:00Z", "settings": {"duration": "2s", "rounds": 3},
-			"machine": {"cpu": "AMD EPYC"},
+			"version": "0123456789ab", "machine": {"cpu": "AMD EPYC"},
 			"figures": {"a.ns": 1, "a.p99_ms": 5, "a.calls": 2000, "fleet.p99_ms": 7}}`,
-		"recent.json": `{"started": "2021-01-01T00:00:00Z", "machine": {"cpu": "Intel(R) Xeon(R)"},
+		"recent.json": `{"started": "2021-01-01T00:00:00Z", "version": "ba9876543210",
+			"machine": {"cpu": "Intel(R) Xeon(R)"},
 			"figures": {"a.ns": 12345, "a.p99_ms": 6, "a.calls": 1999, "b.p99_ms": 0.456, "b.calls": 2000,
 				"wide": 860, "narrow": 100, "rare": 0, "tiny": 0},
 			"samples": {"wide": [1930, 640, 860], "narrow": [90, 100, 115], "rare": [0, 0, 3], "tiny": [0, 0.0001]}}`,
@@ -223,10 +224,10 @@ func TestFillFigures(t *testing.T) {
 	}
 
 	for template, want := range map[string]string{
-		"{a.ns} {a.ns/1000} {runs}":          "12,300 12.3 [recent.json](../figures/recent.json) on Intel",
+		"{a.ns} {a.ns/1000} {runs}":          "12,300 12.3 [recent.json](../figures/recent.json) (`ba987654`, Intel)",
 		"{b.p99_ms} at 200 a second":         "0.46 at 200 a second",
 		"{wide/1000} {narrow} {rare} {tiny}": "0.86 (0.64–1.9) 100 0 (0–3) 0",
-		"{fleet.p99_ms@1000} {runs}{runs}":   "7 [old.json](../figures/old.json) on AMD",
+		"{fleet.p99_ms@1000} {runs}{runs}":   "7 [old.json](../figures/old.json) (`01234567`, AMD)",
 	} {
 		if got, err := runs.fill(template); got != want || err != nil {
 			t.Errorf("%s gives %q and %v, want %q", template, got, err, want)

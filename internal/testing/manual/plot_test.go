@@ -21,7 +21,6 @@ const delayRate = 100
 var delayRows = []delayRow{
 	{label: "Rescind, gossip", figures: "replicas.n20.gossip."},
 	{label: "Rescind, NATS", figures: "replicas.n20.nats."},
-	{label: "Rescind, both", figures: "replicas.n20.both."},
 	{label: "Redis pub/sub", figures: "replicas.n20.redis."},
 }
 
