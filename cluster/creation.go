@@ -151,7 +151,7 @@ func (c *listCreator) reportLate(start rescind.Millis) {
 	}
 }
 
-// holdsBack reports whether a starting node with a store must stay unready, although its store is ready. A token
+// holdsBack reports whether a starting node with a store must stay unready, although all else is ready. A token
 // that is issued once the node is ready has to pass, also if a node with a faster clock has created the list. A start
 // time that is further ahead than clocks may differ is not awaited.
 func (c *listCreator) holdsBack(core *gossip.Core, now time.Duration) bool {

@@ -20,8 +20,8 @@ import (
 
 // This file connects a node to its store. Package store has the contract between the two.
 
-// openStore opens the store that the node's settings select. It is the only place where a running node asks which store
-// it has. Before that, config.go, validate.go, conflicts.go and drivers.go check the settings of each store.
+// openStore opens the store that the node's settings select. Before that, config.go, validate.go, conflicts.go and
+// drivers.go check the settings of each store. Package internal/wiring/config derives them from store.kind.
 func (n *Node) openStore(d Drivers) (store.Store, error) {
 	cfg := n.cfg
 	settings := store.Settings{

@@ -1,9 +1,10 @@
 // Package memory keeps the list only in the memory of the running replicas. It must never know package cluster.
 //
-// A logout waits for every replica that holds the list, and lasts while one of them runs. A list that starts empty
-// refuses the tokens from before its start time, so that a total restart undoes no logout. The protocol core counts the
-// running replicas, and makes all decisions that depend on them (gossip.Decisions). This package gives the core its
-// facts, and explains its decisions to operators. The node has a new ID at every start.
+// A logout waits up to 250 ms for every replica that holds the list, and lasts while one of them runs. A list that
+// starts empty refuses the tokens from before its start time, so that a total restart undoes no logout, except before
+// Config.EmptyUntil. The protocol core counts the running replicas, and makes all decisions that depend on them
+// (gossip.Decisions). This package gives the core its facts, and explains its decisions to operators. The node has a
+// new ID at every start.
 package memory
 
 import (

@@ -26,7 +26,8 @@ func (s Settings) NewCore(cfg gossip.Config) *gossip.Core {
 	return gossip.New(cfg, replica.SteadyClock(), rescind.MillisOf(s.Now()))
 }
 
-// Member is all that a store may ask of its node. A store must not call it before Open has returned.
+// Member is all that a store may ask of its node. A store must not call it before Log.Load, except from
+// Registry.Admit, which runs as soon as a transport is open.
 type Member interface {
 	IsReady() bool
 	HasBeenReady() bool

@@ -19,7 +19,7 @@ type Registry interface {
 	// OpenGossip calls open with settings that give the replica a port, and returns the first transport that starts.
 	OpenGossip(open OpenMemberlist, e delivery.Endpoint, o delivery.MemberlistOptions) (delivery.Memberlist, error)
 
-	// Admit takes the place of Member.Decode. It also reports whether the node may use the message.
+	// The member passes each packet to Admit, which may call Member.Decode, and reports whether the node may use it.
 	Admit(p Packet) (_ gossip.Message, isAdmitted bool)
 
 	// Expect takes a peer's records, just before they are merged into the list. The store writes them later if their
@@ -33,9 +33,10 @@ type Registry interface {
 	// that should have answered, because they or this node have a transport.
 	NoteLate(isLate map[gossip.Origin]bool) (expected []gossip.Origin)
 
-	// Large returns the number of replicas if they are too many to be each other's members, and otherwise 0. Quiet
-	// then returns the running ones that gossip reaches.
+	// Large returns the number of replicas if they are too many to be each other's members, and otherwise 0.
 	Large() int
+
+	// Quiet returns the running replicas of a large fleet that gossip reaches. They send no heartbeats.
 	Quiet() []gossip.Origin
 
 	// ClocksAhead returns how far the clocks of the registered replicas are ahead of this node's.
@@ -44,7 +45,7 @@ type Registry interface {
 	// IsAlone reports whether no other registered replica runs. It may wait to see whether one renews its registration.
 	IsAlone(ctx context.Context) bool
 
-	// Unregister ends this replica's registration. The store can only be closed afterwards.
+	// Unregister ends this replica's registration. Afterwards, the member calls only Log.Close.
 	Unregister() error
 }
 

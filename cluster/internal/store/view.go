@@ -17,7 +17,7 @@ type View struct {
 	MetPeer bool // A message from another member has arrived since the node started.
 	Counted bool // The peers know that this node is running, so they will notice if they lack its records.
 
-	// The core has been told of every record that Store.Shared had acknowledged by ReadAsOf.
+	// The list holds every record that Store.Shared had acknowledged by ReadAsOf.
 	ReadAsOf time.Duration
 
 	// The remaining fields are not set yet in the view that Agreement.Ready and Agreement.Observe receive.
@@ -39,7 +39,7 @@ type Standing struct {
 	InTouchAt     time.Duration
 	WhyOutOfTouch string // This text names the likely cause, in case the node is out of touch for too long.
 
-	// OwesAnswer says that a peer may lack this node's word that it is out of touch too.
+	// OwesAnswer says that a peer may still await this node's answer to the roll call in an outage of the database.
 	OwesAnswer bool
 
 	// IsClockOff says that this machine's wall clock differs too much from most others, by ClockBehind.
@@ -76,7 +76,8 @@ const (
 	Ready
 
 	// AfterCatchingUp leaves the decision to the member's own rule: the node needs a peer's list, or the proof that it
-	// is the first node, or long enough a read of Store.Shared. Once that rule is met, any Reasons keep the node unready.
+	// is the first node, or to have read Store.Shared for long enough. Once that rule is met, any Reasons keep the node
+	// unready.
 	AfterCatchingUp
 
 	// LogSuffices is like AfterCatchingUp, but the node has caught up by reading Store.Shared, and needs no peer.
