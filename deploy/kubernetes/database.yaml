@@ -1,6 +1,10 @@
 # The API of examples/replicas, as replicas that keep their logouts in PostgreSQL, MySQL or MariaDB. They find each
 # other in that database, and need no cluster key. Without a database, use replicas.yaml. To move pods of that file to a
-# database, follow docs/library/deploy.md: pods of this file would not find them, and would lack their logouts.
+# database, follow docs/library/in-memory.md: pods of this file would not find them, and would log everybody out.
+#
+# The example imports package auto. If your API imports gossipguard, remove the RESCIND_ADMIN_* variables, the volume,
+# the port 9000 and Prometheus's annotations. For sqlguard, also remove the port 7946, the other annotations and
+# RESCIND_GOSSIP_BIND.
 #
 # Set the image, and create the Secret first:
 #

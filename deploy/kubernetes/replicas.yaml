@@ -6,6 +6,9 @@
 #   kubectl create secret generic api --from-literal=jwt-secret="$(openssl rand -base64 32)" \
 #     --from-literal=cluster-key="$(openssl rand -base64 32)" --from-literal=admin-token="$(openssl rand -hex 32)"
 #   kubectl apply -f deploy/kubernetes/replicas.yaml
+#
+# The first start can take 45 s, until DNS lists the pods. The header of database.yaml says what to remove if your API
+# does not import package auto.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

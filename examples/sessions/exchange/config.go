@@ -12,7 +12,7 @@ import (
 const day = 24 * time.Hour
 
 // GuardConfig describes the old tokens and the new ones. For the first deployment, also set RESCIND_STORE_EMPTY_UNTIL,
-// as docs/library/add-logout.md says. Otherwise the new list refuses every old token.
+// as docs/library/first-rollout.md says. Otherwise the new list refuses every old token.
 func GuardConfig(db *sql.DB, accessSecret, refreshSecret []byte) guard.Config {
 	return guard.Config{
 		DB:            db,

@@ -63,7 +63,7 @@ func withoutExportedFields(pointer any) any {
 }
 
 // Each public type that can hold a token, a key or a password shows none of them, however it is printed. Go leaves two
-// exceptions, which docs/library/leaks.md states:
+// exceptions, which the comment of guard.Config states:
 //
 //   - Where fmt calls no method, it shows a secret in an exported field.
 //   - The JSON handler shows a nested value whose purpose is to carry a secret as JSON.
