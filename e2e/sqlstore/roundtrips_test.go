@@ -30,10 +30,14 @@ type tappedConn struct {
 }
 
 func (c tappedConn) Write(packet []byte) (int, error) {
-	c.tap.mu.Lock()
-	c.tap.packets = append(c.tap.packets, string(packet))
-	c.tap.mu.Unlock()
+	c.tap.add(string(packet))
 	return c.Conn.Write(packet)
+}
+
+func (w *wiretap) add(packet string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.packets = append(w.packets, packet)
 }
 
 // take returns the packets since the previous call.
