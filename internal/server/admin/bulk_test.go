@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind"
@@ -235,5 +236,31 @@ func TestBulkIsSummarizedInTheAuditLog(t *testing.T) {
 		if got := strings.Count(audit, text); got != want {
 			t.Errorf("the log has %q %d times, want %d", text, got, want)
 		}
+	}
+}
+
+func TestBulkBoundsTheLinesInProgress(t *testing.T) {
+	for padding, want := range map[int]int{0: 1024, 64 << 10: 63} {
+		synctest.Test(t, func(t *testing.T) {
+			r := apitest.New(t)
+			r.Node.Hang = true
+			line := `{"scope":"jti",` + strings.Repeat(" ", padding) + `"id":"a"}` + "\n"
+			lines := want + 10
+
+			done := make(chan admin.BulkSummary)
+			go func() {
+				_, sum := bulkLines(t, r, strings.Repeat(line, lines))
+				done <- sum
+			}()
+			synctest.Wait()
+
+			const atTheWriter = 1 // The writer has taken the first line from the queue, and waits for its result.
+			if got := len(r.Node.Calls()); got < want || got > want+atTheWriter {
+				t.Errorf("%d lines of %d bytes are in progress, want %d", got, len(line), want)
+			}
+			if sum := <-done; !sum.Done || sum.Accepted != lines {
+				t.Errorf("the summary is %+v", sum)
+			}
+		})
 	}
 }
