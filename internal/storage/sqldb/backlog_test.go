@@ -99,7 +99,7 @@ func keepWriting(t *testing.T, newPool func() *Pool, tables ...string) {
 }
 
 func TestLingeringWritesDoNotOutnumberThePool(t *testing.T) {
-	for size, want := range map[int]int{1: 1, 2: 2, 5: 5, 10: maxLingering, 0: maxLingering} {
+	for size, want := range map[int]int{1: 1, 2: 2, 5: 5, 10: 9, 17: 9, 0: 9} {
 		synctest.Test(t, func(t *testing.T) {
 			end := time.Now().Add(time.Hour)
 			server, newPool := newStubborn(t, size, func(string) time.Duration { return time.Until(end) })
@@ -130,6 +130,16 @@ func TestBlockedTableDoesNotHoldBackOthers(t *testing.T) {
 	}
 }
 
+func TestLargePoolLeavesFewWritesAtABlockedTable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, newPool := newStubborn(t, 66, func(string) time.Duration { return time.Hour })
+		keepWriting(t, newPool, "rescind_log")
+		if got := server.count("UPDATE"); got != 3 {
+			t.Errorf("%d writes linger, want 3", got)
+		}
+	})
+}
+
 func TestSlowWriteGetsThroughBehindItsOwnCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, newPool := newStubborn(t, 2, func(string) time.Duration { return 6 * time.Second })
@@ -141,7 +151,7 @@ func TestSlowWriteGetsThroughBehindItsOwnCopies(t *testing.T) {
 
 // Each locked row's client keeps trying, with several requests at once.
 func TestLockedRowsDoNotHoldBackTheirTable(t *testing.T) {
-	for size, locked := range map[int]int{3: 1, 4: 2, 10: 7, 0: 7} {
+	for size, locked := range map[int]int{3: 1, 4: 2, 10: 7, 66: 32, 0: 7} {
 		synctest.Test(t, func(t *testing.T) {
 			server, newPool := newStubborn(t, size, func(text string) time.Duration {
 				return time.Duration(strings.Count(text, "locked")) * time.Hour
@@ -198,7 +208,7 @@ func TestWriteOfSeveralRowsCountsForEach(t *testing.T) {
 }
 
 func TestLockedTableLeavesOnePlaceToOthers(t *testing.T) {
-	for _, size := range []int{3, 4, maxLingering} {
+	for size, want := range map[int]int{3: 2, 4: 3, 9: 8, 66: 33} {
 		synctest.Test(t, func(t *testing.T) {
 			server, newPool := newStubborn(t, size, func(text string) time.Duration {
 				return time.Duration(strings.Count(text, "rescind_sessions")) * time.Hour
@@ -207,7 +217,7 @@ func TestLockedTableLeavesOnePlaceToOthers(t *testing.T) {
 			for row := range 2 * size {
 				_, _ = p.ExecOnRows(t.Context(), []string{strconv.Itoa(row)}, SQL{Postgres: "UPDATE rescind_sessions"})
 			}
-			if got := server.count("rescind_sessions"); got != size-1 || !write(t, p, time.Second) {
+			if got := server.count("rescind_sessions"); got != want || !write(t, p, time.Second) {
 				t.Errorf("with a pool of %d, %d writes linger, or a write to another table fails", size, got)
 			}
 		})
