@@ -121,7 +121,10 @@ func TestSessionWritesCommitSynchronously(t *testing.T) {
 	must(store.Rotate(ctx, row.TokenHash, row))(t)
 	must(row, store.Close(ctx, []string{row.ID}))(t)
 	must(row, store.Delete(ctx, []string{row.ID}))(t)
-	if levels := admin(t, d, "SELECT string_agg(level, ' ') FROM levels"); levels != "on on on on" {
+	row = insertSession(t, store)
+	must(store.CloseUnused(ctx, []string{row.ID}, row.AccessUntil))(t)
+	must(store.DeleteUnused(ctx, []string{row.ID}, row.AccessUntil))(t)
+	if levels := admin(t, d, "SELECT string_agg(level, ' ') FROM levels"); levels != "on on on on on on on" {
 		t.Errorf("the writes have committed with the levels %q", levels)
 	}
 }

@@ -371,19 +371,36 @@ func (s *interruptedStore) Delete(ctx context.Context, ids []string) error {
 	return s.Store.Delete(ctx, ids)
 }
 
-// The login finds a session whose access tokens have expired, and that session refreshes before it is displaced.
-func TestRefreshDuringADisplacement(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		store := &interruptedStore{Store: sessionstore.NewMemory()}
-		node := nodeWithRows(store)
-		a := appOn(t, node, sessions.Config{MaxPerUser: 1})
-		displaced := a.login("ada")
-		time.Sleep(30 * time.Minute)
+func (s *interruptedStore) CloseUnused(ctx context.Context, ids []string, until rescind.Millis) (bool, error) {
+	s.interrupt()
+	return s.Store.CloseUnused(ctx, ids, until)
+}
 
-		store.before = func() { displaced = a.refresh(displaced) }
-		a.login("ada")
-		a.wantEnded(displaced)
-	})
+func (s *interruptedStore) DeleteUnused(ctx context.Context, ids []string, until rescind.Millis) (bool, error) {
+	s.interrupt()
+	return s.Store.DeleteUnused(ctx, ids, until)
+}
+
+// The login finds a session, which refreshes before it is displaced. Its access token has expired, or soon will.
+func TestRefreshDuringADisplacement(t *testing.T) {
+	for _, age := range []time.Duration{30 * time.Minute, 14 * time.Minute} {
+		inVirtualTime(t, func(t *testing.T) {
+			store := &interruptedStore{Store: sessionstore.NewMemory()}
+			node := nodeWithRows(store)
+			a := appOn(t, node, sessions.Config{MaxPerUser: 1})
+			displaced := a.login("ada")
+			time.Sleep(age)
+
+			store.before = func() { displaced = a.refresh(displaced) }
+			a.login("ada")
+			a.wantEnded(displaced)
+
+			lastExpiry := time.Now().Add(time.Duration(displaced.ExpiresIn) * time.Second).Truncate(time.Second)
+			if until := a.recordOf(displaced).ExpiresAt.Time(); until.Before(lastExpiry) {
+				t.Errorf("at the age of %v, the record ends %v before the token", age, lastExpiry.Sub(until))
+			}
+		})
+	}
 }
 
 func TestAUserHasAtMostAThousandRows(t *testing.T) {

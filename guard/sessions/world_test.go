@@ -244,6 +244,25 @@ func (s worldStore) Close(ctx context.Context, ids []string) error {
 	return s.Store.Close(ctx, ids)
 }
 
+func (s worldStore) CloseUnused(ctx context.Context, ids []string, until rescind.Millis) (bool, error) {
+	return s.write(func() (bool, error) { return s.Store.CloseUnused(ctx, ids, until) })
+}
+
+func (s worldStore) DeleteUnused(ctx context.Context, ids []string, until rescind.Millis) (bool, error) {
+	return s.write(func() (bool, error) { return s.Store.DeleteUnused(ctx, ids, until) })
+}
+
+// write runs a conditional write, which the world may fail or repeat.
+func (s worldStore) write(statement func() (bool, error)) (bool, error) {
+	if err := s.world.beginStatement(); err != nil {
+		return false, err
+	}
+	if s.world.repeatsWrite.Load() {
+		must(statement())
+	}
+	return statement()
+}
+
 func (n *worldNode) SessionStore() sessionstore.Store {
 	return worldStore{Store: n.world.table, world: n.world}
 }
