@@ -211,6 +211,16 @@ def time_claim(claims: Mapping[str, Any], path: str, lenient: bool = False) -> i
     return int(seconds + (fraction + "000")[:3])
 
 
+def millis_claim(claims: Mapping[str, Any], name: str) -> int:
+    """Returns a claim that is a positive integer of milliseconds, or 0 if the token lacks the claim."""
+    if name not in claims:
+        return 0
+    value = claims[name]
+    if not isinstance(value, Number) or not re.fullmatch(r"[0-9]{1,19}", value) or not 0 < int(value) < 1 << 63:
+        raise Malformed
+    return int(value)
+
+
 def find(claims: object, path: str) -> list[object]:
     """Returns a list with the value at path, or an empty list. A claim's own name may contain dots."""
     if not isinstance(claims, dict):
@@ -279,12 +289,15 @@ class Token:
             self._stand_ins.update(("sub", name) for name in self._subjects)
         self._login = time_claim(claims, "auth_time", lenient)
         self._session_issued = time_claim(claims, "urn:rescind:session_iat", lenient)
+        self._logged_in = millis_claim(claims, "urn:rescind:login")
         self._exp = time_claim(claims, "exp", lenient)
         stated = (time_claim(claims, "iat", lenient), time_claim(claims, issuer.issued_at_claim, lenient))
         self._iat = min(filter(None, stated), default=0)
         self._issued = self._time_of_issue(self._corrected_iat())
 
     def _corrected_iat(self) -> int:
+        if self._iat and self._logged_in:  # Package sessions does not backdate its tokens.
+            return self._iat
         if self._iat:
             return self._iat + round(self._issuer.issued_at_offset * 1000)
         if self._exp and self._issuer.access_lifetime:
@@ -310,6 +323,8 @@ class Token:
         return 0 < self._iat < raised_at and (self._exp or time.time() * 1000) > self._iat + former_lifetime
 
     def _time_of_issue(self, issued: int) -> int:
+        if self._iat and self._logged_in:
+            return min(self._logged_in, self._iat + 999)
         if self._issuer.auth_time is False or not self._login:
             return self._latest(issued)
         login = self._latest(max(self._login, self._session_issued))

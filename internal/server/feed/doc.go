@@ -79,6 +79,10 @@
 // millisecond of its interval: with 1s, 5,000 becomes 5,999. With 1ms, auth_time has the precision 1s unless auth-time
 // is true.
 //
+// A token of package sessions has iat and urn:rescind:login, a positive integer of milliseconds. Whatever the settings,
+// its time of issue is the earlier of that claim and iat plus 999 ms, and issued-at-offset does not apply to it. A
+// reader that skips this rule refuses the session that follows a change of the password.
+//
 // Refuse a token whose iat is before the list's start time, which is the later of two times. Both are in records of the
 // scope jti and the issuer urn:rescind:retired-key, and either record may be absent. One time is the issued_before of
 // "list start". The other is 2^43 minus the issued_before of "list creation". A start time of 1 refuses no token. A

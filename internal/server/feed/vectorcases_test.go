@@ -161,7 +161,11 @@ func standardCases() []vectorCase {
 }
 
 func timeCases() []vectorCase {
-	const login = standard + `,"auth_time":1799999000`
+	const (
+		login     = standard + `,"auth_time":1799999000`
+		session   = login + `,"urn:rescind:login":1799999000500`
+		postdated = standard + `,"urn:rescind:login":1800000005000`
+	)
 	var none settings
 	seconds, authTime := settings{Precision: 1}, settings{AuthTime: new(true)}
 	ada := func(at rescind.Millis) []revokedName { return upTo(at, "sub", "ada") }
@@ -184,6 +188,15 @@ func timeCases() []vectorCase {
 		{"auth-time, auth_time 0", "valid", authTime, "", standard + `,"auth_time":0`, ada(loggedIn)},
 		{"auth-time, iat is earlier", "revoked", authTime, "", standard + `,"auth_time":1800000005`, ada(issued)},
 		{"auth-time with precision", "valid", settings{AuthTime: new(true), Precision: 1}, "", login, ada(loggedIn + 998)},
+		{"a session from the logout's second", "valid", none, "", session, ada(loggedIn + 499)},
+		{"a session from the logout's millisecond", "revoked", none, "", session, ada(loggedIn + 500)},
+		{"a session with precision", "revoked", seconds, "", session, ada(loggedIn + 500)},
+		{"a session with auth-time false", "revoked", settings{AuthTime: new(false)}, "", session, ada(loggedIn + 500)},
+		{"a session's login after iat", "valid", none, "", postdated, ada(issued + 998)},
+		{"a session's login after the second of iat", "revoked", none, "", postdated, ada(issued + 999)},
+		{"a session's login without iat", "revoked", none, "", `"sub":"ada","urn:rescind:login":1800000000500`,
+			ada(loggedIn)},
+		{"a session's login with a fraction", "malformed", none, "", login + `,"urn:rescind:login":1799999000.5`, nil},
 	}
 }
 
