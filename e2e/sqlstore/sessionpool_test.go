@@ -27,6 +27,22 @@ func TestSessionsKnowTheSizeOfThePool(t *testing.T) {
 	})
 }
 
+// blockSessions blocks all statements of sessions until unlock is called.
+func blockSessions(t *testing.T, d *sqltest.Database) (unlock func()) {
+	lock := "BEGIN; LOCK TABLE rescind_sessions"
+	release := "ROLLBACK"
+	if d.Server.Kind == sqltest.MariaDB {
+		lock = "LOCK TABLES rescind_sessions WRITE"
+		release = "UNLOCK TABLES"
+	}
+	locker := must(poolOf(t, d.URL()).Conn(t.Context()))(t)
+	must(locker.ExecContext(t.Context(), lock))(t)
+	return func() {
+		defer locker.Close()
+		must(locker.ExecContext(t.Context(), release))(t)
+	}
+}
+
 func TestLogoutsWorkWhileTheSessionsAreLocked(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		db := sized(t, poolOf(t, d.URL()), 2)
@@ -37,20 +53,11 @@ func TestLogoutsWorkWhileTheSessionsAreLocked(t *testing.T) {
 		}
 		tokens := a.login(t, "ada", sessions.Options{})
 
-		lock := "BEGIN; LOCK TABLE rescind_sessions"
-		unlock := "ROLLBACK"
-		if d.Server.Kind == sqltest.MariaDB {
-			lock = "LOCK TABLES rescind_sessions WRITE"
-			unlock = "UNLOCK TABLES"
-		}
-		locker := must(poolOf(t, d.URL()).Conn(t.Context()))(t)
-		defer locker.Close()
-		must(locker.ExecContext(t.Context(), lock))(t)
-
+		unlock := blockSessions(t, d)
 		ctx, stop := context.WithCancel(t.Context())
 		var clients sync.WaitGroup
 		defer clients.Wait()
-		defer locker.ExecContext(t.Context(), unlock)
+		defer unlock()
 		defer stop()
 		for range 100 {
 			clients.Go(func() {
