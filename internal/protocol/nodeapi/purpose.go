@@ -20,8 +20,8 @@ const (
 	ForRefresh
 
 	// ForRotation is ForRefresh for a guard's Rotate, which succeeds without its records if it must. A node therefore
-	// keeps those records out of the last quarter of its list, which logouts need. With rescind.AckLocal, a member returns
-	// once the record is in effect, and stores it in one commit with the next record.
+	// keeps those records out of the last quarter of its list, which logouts need. With rescind.AckLocal, a member
+	// returns once the record is in effect, and stores it in one commit with the next record.
 	ForRotation
 )
 
