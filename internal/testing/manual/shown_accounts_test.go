@@ -94,6 +94,13 @@ func changePassword(w http.ResponseWriter, r *http.Request, g *guard.Guard, user
 	logIn(w, r, name, r.PostFormValue("new"))
 }
 
+// useMilliseconds is tested in milliseconds_test.go.
+func useMilliseconds(cfg *guard.Config) {
+	jwt.TimePrecision = time.Millisecond
+	cfg.Issuer.IssuedAtPrecision = time.Millisecond
+	cfg.Issuer.AuthTime = true
+}
+
 type Accounts interface {
 	MarkDeleted(user string) error
 	Delete(user string) error
