@@ -30,7 +30,7 @@ type Users interface {
 
 type loginFunc func(w http.ResponseWriter, r *http.Request, name, password string)
 
-func loginOfGuardPage(g *guard.Guard, users Users, writeToken func(http.ResponseWriter, jwt.MapClaims)) loginFunc {
+func loginOfAddLogoutPage(g *guard.Guard, users Users, writeToken func(http.ResponseWriter, jwt.MapClaims)) loginFunc {
 	logIn := func(w http.ResponseWriter, r *http.Request, name, password string) {
 		now := time.Now().Unix() // Take the time first, so that a password change during the check ends this login.
 		user, err := users.Authenticate(r.Context(), name, password)

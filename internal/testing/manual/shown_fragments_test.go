@@ -41,7 +41,7 @@ func _(mux *http.ServeMux, g *guard.Guard) {
 	mux.HandleFunc("POST /logout-everywhere", g.LogoutEverywhere)
 }
 
-// bans.md
+// add-logout.md
 func _(ctx context.Context, g *guard.Guard) (err error) {
 	err = g.Suspend(ctx, "alice")
 	err = g.Reinstate(ctx, "alice")
@@ -99,14 +99,11 @@ func _(users tenantUsers) sessions.Config {
 }
 
 // the tables of guard.md
-func _(ctx context.Context, g *guard.Guard, raw string, handler http.Handler, options []token.Option) {
+func _(ctx context.Context, g *guard.Guard, raw string, options []token.Option) {
 	_ = guard.Config{Issuer: token.TrustedIssuer{Issuer: "shop", Audience: []string{"web"}}}
-	_ = guard.Config{TokenFrom: []token.Extractor{token.FromAuthorization("Token", "Bearer")}}
 	_ = token.PrefixedSubject("acme", "1")
-	_ = g.Protect(handler)
 	_ = g.Middleware(options...)
 	_ = g.Middleware(token.OutliveLogout())
-	_, _ = token.FromContext(ctx)
 	_, _ = g.Check(ctx, raw)
 }
 

@@ -115,11 +115,11 @@ type shop struct {
 	login loginFunc
 }
 
-// withEachLogin runs test with the login of guard.md, and with that of sessions.md.
+// withEachLogin runs test with the login of add-logout.md, and with that of sessions.md.
 func withEachLogin(t *testing.T, test func(shop)) {
 	logins := map[string]func(application, Users) loginFunc{
-		"guard.md": func(a application, users Users) loginFunc {
-			return loginOfGuardPage(a.guard, users, func(w http.ResponseWriter, claims jwt.MapClaims) {
+		"add-logout.md": func(a application, users Users) loginFunc {
+			return loginOfAddLogoutPage(a.guard, users, func(w http.ResponseWriter, claims jwt.MapClaims) {
 				raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(a.secret)
 				a.succeed(err)
 				json.NewEncoder(w).Encode(map[string]string{"access_token": raw})
