@@ -12,7 +12,8 @@
 //
 // # What the rule refuses
 //
-//   - The program lacks a name of its issuer that has live records, or moves an alias or allow-no-iss to another issuer.
+//   - The program lacks a name of its issuer that has live records, or moves an alias or allow-no-iss to another
+//     issuer.
 //   - It has only issuers that the list does not know.
 //   - It is a member, adds an issuer, and lacks another that has live records.
 //   - It changes or removes a claim by which live records are filed.
