@@ -30,7 +30,7 @@ type Users interface {
 
 type loginFunc func(w http.ResponseWriter, r *http.Request, name, password string)
 
-func loginOfGuardPage(g *guard.Guard, users Users, writeToken func(http.ResponseWriter, jwt.MapClaims)) loginFunc {
+func loginOfAddLogoutPage(g *guard.Guard, users Users, writeToken func(http.ResponseWriter, jwt.MapClaims)) loginFunc {
 	logIn := func(w http.ResponseWriter, r *http.Request, name, password string) {
 		now := time.Now().Unix() // Take the time first, so that a password change during the check ends this login.
 		user, err := users.Authenticate(r.Context(), name, password)
@@ -92,6 +92,13 @@ func changePassword(w http.ResponseWriter, r *http.Request, g *guard.Guard, user
 	}
 	// Mint only through the whole login. The caller may be a thief, and the owner may have reset the password by now.
 	logIn(w, r, name, r.PostFormValue("new"))
+}
+
+// useMilliseconds is tested in milliseconds_test.go.
+func useMilliseconds(cfg *guard.Config) {
+	jwt.TimePrecision = time.Millisecond
+	cfg.Issuer.IssuedAtPrecision = time.Millisecond
+	cfg.Issuer.AuthTime = true
 }
 
 type Accounts interface {
