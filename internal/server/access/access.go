@@ -7,7 +7,7 @@
 //   - Secrets are compared as digests, in constant time.
 //   - Credentials are accepted in the Authorization header, or where RFC 6749 puts them, and never in a URL.
 //   - Guessing is throttled for each network, counted, and logged at most once a second. It never locks out a
-//     caller who has authenticated before.
+//     caller who has authenticated before. A limit for each client would let anybody lock that client out.
 //   - The memory that tracks callers is bounded.
 package access
 

@@ -141,7 +141,8 @@ func joined(words []string, by string) string {
 
 // encode percent-encodes what a header can't carry. The encoding is
 // injective, as % itself is encoded: no subject can pass for another one. A
-// comma is encoded, too, since some readers split values there.
+// comma is encoded, too, since some readers split values there. The
+// structured fields of RFC 8941 would do too, but few frameworks read them.
 func encode(s string) string {
 	n := 0
 	for i := range len(s) {

@@ -10,7 +10,8 @@
 //
 // A Transmitter never blocks the caller that announces a revocation. Once an event is in the [Log], it is delivered
 // at least once and always with the same jti, unless the receiver refuses it, the queue overflows, or the
-// revocation expires.
+// revocation expires. The Log is separate from the list's store, so that a full queue cannot block logouts. Only the
+// node that accepts a revocation announces it, because the other nodes see only digests.
 //
 // Everything that the other system sends is bounded in size, number and time. Redirects are refused, and no token
 // of either side is logged.
