@@ -23,8 +23,6 @@ func SuspendCommand() *cobra.Command {
 later, until the suspension ends or 'rescind reinstate' lifts it. Tokens that were issued up to then stay rejected, so
 the user logs in again. A later suspension replaces an earlier one, and can shorten it.
 
-The node refuses to suspend while a member runs a release that does not enforce suspensions.
-
 ` + databaseHelp + "\n\n" + decisionExitCodes}
 	until := Flags(cmd).String("until", "", "when the suspension ends: a time (RFC 3339), or a duration from now "+
 		"such as 3d; the default and the maximum is 1,830 days")
