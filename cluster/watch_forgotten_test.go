@@ -20,8 +20,8 @@ const forgottenVersion = "00000000000000ff.1.7"
 
 // withItsFollower returns the member and a new follower of it, by a name for messages. A member in memory serves no
 // followers.
-func withItsFollower(t *testing.T, member *Node) map[string]nodeapi.Fresh {
-	nodes := map[string]nodeapi.Fresh{"member": member}
+func withItsFollower(t *testing.T, member *Node) map[string]nodeapi.Own {
+	nodes := map[string]nodeapi.Own{"member": member}
 	if member.InMemory() {
 		return nodes
 	}

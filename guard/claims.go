@@ -76,10 +76,10 @@ func (g *Guard) vouch(c Claims) token.Vouched {
 }
 
 // strictIfOn falls back to the mode rescind.Available if strict mode is off. A follower learns that only by trying.
-type strictIfOn struct{ node nodeapi.Node }
+type strictIfOn struct{ node *nodeapi.Adapter }
 
 func (c strictIfOn) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
-	if c.node.MayBeStrict() {
+	if c.node.HasStrictMode() {
 		if err := c.node.Consume(ctx, t, mode); !errors.Is(err, rescind.ErrStrictOff) {
 			return err
 		}

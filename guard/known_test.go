@@ -10,10 +10,15 @@ import (
 	"rescind/internal/protocol/nodeapi"
 )
 
+// checkerFor returns the checker that a verifier of node keeps with a cached token.
+func checkerFor(node nodeapi.Checker) nodeapi.Checker {
+	return nodeapi.Adapt(node).CheckerFor(node, rescind.Token{})
+}
+
 // A member lets a cached token keep its hashes. The token must still see each later revocation.
 func TestKnownTokenSeesLaterRevocations(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
-		if node := nodeapi.Checker(g.Node()); nodeapi.CheckerFor(node, rescind.Token{}) == node {
+		if node := nodeapi.Checker(g.Node()); checkerFor(node) == node {
 			t.Error("the member remembers no hashes")
 		}
 		for _, scope := range []rescind.Scope{rescind.ScopeJTI, rescind.ScopeSID, rescind.ScopeSub, rescind.ScopeClientID} {
@@ -37,7 +42,7 @@ func (refusingWrapper) Check(rescind.Token) rescind.Verdict { return rescind.Rev
 func TestKnownTokensBypassNoWrapper(t *testing.T) {
 	node := openMember(t, cluster.Config{DataDir: t.TempDir()})
 	for _, wrapper := range []nodeapi.Checker{refusingWrapper{node}, &refusingWrapper{node}} {
-		if got := nodeapi.CheckerFor(wrapper, rescind.Token{}).Check(rescind.Token{}); got != rescind.Revoked {
+		if got := checkerFor(wrapper).Check(rescind.Token{}); got != rescind.Revoked {
 			t.Errorf("%T: got %v, want the wrapper's verdict", wrapper, got)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/base/defaults"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
 	"rescind/internal/storage/sessionstore"
@@ -28,6 +27,8 @@ type Trouble struct {
 //
 // A guard on a Node can run package sessions, whose rows the Node then keeps in memory.
 type Node struct {
+	standIn // It answers for what the fake does not simulate, such as a full list or a freeze.
+
 	sessions sessionstore.Store
 	lone     *replica.Lone
 	trouble  atomic.Pointer[Trouble] // never nil
@@ -35,16 +36,16 @@ type Node struct {
 	extending sync.Mutex // ExtendLifetime holds it.
 }
 
+// standIn keeps the embedded field out of the API.
+type standIn = nodeapi.StandIn
+
 // SessionStore returns the table in which package sessions keeps its rows. It is not for applications.
 func (n *Node) SessionStore() sessionstore.Store { return n.sessions }
 
 var _ interface {
-	nodeapi.Fresh
-	nodeapi.Clock
+	nodeapi.Own
 	token.PeersChecker
 	token.LifetimeChecker
-	nodeapi.Explainer
-	nodeapi.Digester
 	token.Revoker
 	token.Consumer
 	token.AliveWatcher
@@ -103,26 +104,20 @@ func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 	return n.lone.WatchToken(t, revoked)
 }
 
-// WaitFor implements nodeapi.Fresh. It does not wait, and returns rescind.ErrBehind for a version that this
+// WaitFor implements nodeapi.Own. It does not wait, and returns rescind.ErrBehind for a version that this
 // node has not issued.
 func (n *Node) WaitFor(ctx context.Context, versions string) error {
 	return n.lone.WaitFor(ctx, versions)
 }
 
-// FreshWithin implements nodeapi.Fresh.
+// FreshWithin implements nodeapi.Own.
 func (n *Node) FreshWithin(most time.Duration) bool { return n.lone.FreshWithin(most) }
 
-// KnowsTime implements nodeapi.Clock.
+// KnowsTime implements nodeapi.Own.
 func (n *Node) KnowsTime() bool { return n.lone.KnowsTime() }
 
 // ClocksAhead implements token.PeersChecker.
 func (*Node) ClocksAhead() time.Duration { return 0 }
-
-// FreeCapacity returns the default capacity of a real node, because this node never fills up.
-func (*Node) FreeCapacity() int { return defaults.MaxRevocations }
-
-// RecentPause reports that the process was not frozen.
-func (*Node) RecentPause() (began, ended time.Duration, ok bool) { return 0, 0, false }
 
 // MaxLifetime implements token.LifetimeChecker. It is the default of a real node, until ExtendLifetime raises it.
 func (n *Node) MaxLifetime() time.Duration { return n.lone.MaxLifetime() }

@@ -209,7 +209,7 @@ const usualBackdating = 5 * time.Minute
 // lookUps asks the Checker about every name under which t can be revoked.
 func (v *Verifier) lookUps(t *Verified) []Finding {
 	explainer := &v.node
-	if !explainer.Has(nodeapi.HasExplain) {
+	if !explainer.Has(nodeapi.IsOwn) {
 		return nil
 	}
 	var findings []Finding
@@ -337,7 +337,7 @@ func (rep Reporter) ExplainSubject(issuer, subject string) (SubjectStatus, error
 		return SubjectStatus{}, err
 	}
 	explainer := &rep.v.node
-	if !explainer.Has(nodeapi.HasExplain) {
+	if !explainer.Has(nodeapi.IsOwn) {
 		return SubjectStatus{}, errors.New("token: the Checker lacks the method Explain")
 	}
 	keys := []rescind.Key{key}

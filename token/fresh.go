@@ -131,7 +131,7 @@ func (v *Verifier) waitFor(ctx context.Context, version string) error {
 	if v.config.Checker == nil {
 		return nil
 	}
-	if !v.node.Has(nodeapi.HasFreshness) {
+	if !v.node.Has(nodeapi.IsOwn) {
 		return refuse(rescind.ErrBehind, "revocation", "this service can not wait for versions")
 	}
 	err := v.node.WaitFor(ctx, version)

@@ -9,7 +9,7 @@ import (
 )
 
 type expectingChecker struct {
-	Checker
+	nodeapi.StandIn
 	limits []time.Duration
 }
 

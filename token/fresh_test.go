@@ -9,13 +9,19 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 )
 
-// tracker is a nodeapi.Fresh that is a second behind. The test sets the result of a wait.
+// tracker is a node that is a second behind. The test sets the result of a wait.
 type tracker struct {
+	nodeapi.StandIn
 	verdict, after rescind.Verdict // before and after a wait
 	err            error
 	waited         string
+}
+
+func waiting(verdict, after rescind.Verdict, err error) tracker {
+	return tracker{verdict: verdict, after: after, err: err}
 }
 
 func (n *tracker) Check(rescind.Token) rescind.Verdict { return n.verdict }
@@ -77,20 +83,19 @@ func TestMiddlewareWaitsForVersions(t *testing.T) {
 		want     int
 		waited   string
 	}{
-		"held":                      {tracker{rescind.Valid, rescind.Valid, nil, ""}, []string{"a"}, 200, "a"},
-		"lists":                     {tracker{rescind.Valid, rescind.Valid, nil, ""}, []string{"a,b", "c"}, 200, "a,b,c"},
-		"revoked by what it brings": {tracker{rescind.Valid, rescind.Revoked, nil, ""}, []string{"a"}, 401, "a"},
-		"revoked while it is late": {tracker{rescind.Valid, rescind.Revoked, rescind.ErrBehind, ""},
+		"held":                      {waiting(rescind.Valid, rescind.Valid, nil), []string{"a"}, 200, "a"},
+		"lists":                     {waiting(rescind.Valid, rescind.Valid, nil), []string{"a,b", "c"}, 200, "a,b,c"},
+		"revoked by what it brings": {waiting(rescind.Valid, rescind.Revoked, nil), []string{"a"}, 401, "a"},
+		"revoked while it is late": {waiting(rescind.Valid, rescind.Revoked, rescind.ErrBehind),
 			[]string{"a"}, 401, "a"},
-		"late": {tracker{rescind.Valid, rescind.Valid, rescind.ErrBehind, ""}, []string{"a"}, 503, "a"},
-		"busy": {tracker{rescind.Valid, rescind.Valid, rescind.ErrBusy, ""}, []string{"a"}, 503, "a"},
-		"gone": {tracker{rescind.Valid, rescind.Valid, context.Canceled, ""}, []string{"a"}, 503, "a"},
-		"malformed": {tracker{
-			rescind.Valid, rescind.Valid, &rescind.InvalidError{Field: "version"}, "",
-		}, []string{"a"}, 400, "a"},
-		"empty":           {tracker{rescind.Valid, rescind.Valid, nil, ""}, []string{""}, 400, ""},
-		"revoked at once": {tracker{rescind.Revoked, rescind.Revoked, nil, ""}, []string{"a"}, 401, ""},
-		"not ready":       {tracker{rescind.Unknown, rescind.Valid, nil, ""}, []string{"a"}, 503, ""},
+		"late": {waiting(rescind.Valid, rescind.Valid, rescind.ErrBehind), []string{"a"}, 503, "a"},
+		"busy": {waiting(rescind.Valid, rescind.Valid, rescind.ErrBusy), []string{"a"}, 503, "a"},
+		"gone": {waiting(rescind.Valid, rescind.Valid, context.Canceled), []string{"a"}, 503, "a"},
+		"malformed": {waiting(rescind.Valid, rescind.Valid, &rescind.InvalidError{Field: "version"}),
+			[]string{"a"}, 400, "a"},
+		"empty":           {waiting(rescind.Valid, rescind.Valid, nil), []string{""}, 400, ""},
+		"revoked at once": {waiting(rescind.Revoked, rescind.Revoked, nil), []string{"a"}, 401, ""},
+		"not ready":       {waiting(rescind.Unknown, rescind.Valid, nil), []string{"a"}, 503, ""},
 	} {
 		v := newVerifier(t, nil, func(cfg *VerifierConfig) { cfg.Checker = &c.node }, hsIssuer())
 		if got := getFresh(v, http.Header{VersionHeader: c.versions}); got != c.want || c.node.waited != c.waited {
@@ -101,7 +106,8 @@ func TestMiddlewareWaitsForVersions(t *testing.T) {
 
 // A Checker that knows no staleness refuses the request with 503.
 func TestPlainCheckerCannotBeFresh(t *testing.T) {
-	v := newVerifier(t, newNode(atEpoch), nil, hsIssuer())
+	plain := struct{ Checker }{newNode(atEpoch)}
+	v := newVerifier(t, nil, func(cfg *VerifierConfig) { cfg.Checker = plain }, hsIssuer())
 	for name, want := range map[string]error{VersionHeader: rescind.ErrBehind, MaxStalenessHeader: ErrStale} {
 		f := Freshness{}.Tighten(http.Header{name: {"1"}}[VersionHeader], http.Header{name: {"1"}}[MaxStalenessHeader])
 		if _, err := v.VerifyFresh(t.Context(), signHS(hsHeader, payload(`"jti":"id"`)), f); !errors.Is(err, want) ||

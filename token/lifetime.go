@@ -33,11 +33,11 @@ func (v *Verifier) StatedLifetime() time.Duration { return min(v.statedLifetime,
 // clusterLifetime returns the longest lifetime of a token that any node may accept, which is
 // also the longest time that a revocation can last.
 func (v *Verifier) clusterLifetime() time.Duration {
-	switch n := &v.node; {
-	case n.Has(nodeapi.HasRetention): // After a lifetime is lowered, the retention still covers the earlier one.
-		return n.Retention()
-	case n.Has(nodeapi.HasLifetime):
-		return n.ClusterLifetime()
+	switch retention := v.node.Retention(); {
+	case retention > 0: // After a lifetime is lowered, the retention still covers the earlier one.
+		return retention
+	case v.node.Has(nodeapi.HasLifetime):
+		return v.node.ClusterLifetime()
 	}
 	return v.config.MaxLifetime
 }

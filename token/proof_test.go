@@ -10,7 +10,7 @@ import (
 	"rescind/internal/protocol/nodeapi"
 )
 
-type digesting struct{ Checker }
+type digesting struct{ nodeapi.StandIn }
 
 func (digesting) Digest(k rescind.Key) rescind.Digest {
 	return rescind.Digest{Lo: uint64(crc32.ChecksumIEEE([]byte(k.ID)))}

@@ -1,15 +1,12 @@
 package token
 
-import (
-	"rescind/internal/protocol/nodeapi"
-	"rescind/internal/protocol/recordfmt"
-)
+import "rescind/internal/protocol/recordfmt"
 
 // assignRoles tells the node what the records under the issuer names of t mean to an operator. A record shows only a
 // hash of its issuer's name, so the node cannot derive these names by itself.
 func (t *trusted) assignRoles(all []issuerName) {
-	node, isNode := t.holdings.(nodeapi.Node)
-	if !isNode {
+	node := t.holdings
+	if node == nil {
 		return
 	}
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/tokens/statuslist"
 	"rescind/token/jwks"
 )
@@ -20,6 +21,7 @@ const streamsEndWithin = 4 * time.Second
 
 // streamNode is a Checker whose state a test can change while streams are open. It counts the questions that it gets.
 type streamNode struct {
+	nodeapi.StandIn
 	unready, rejectsStale atomic.Bool
 	lag, lifetime         atomic.Int64 // Both are a time.Duration.
 	tokenChecks, probes   atomic.Int64
@@ -53,6 +55,7 @@ func (n *streamNode) ClusterLifetime() time.Duration        { return n.MaxLifeti
 // streamVerifier must run in a synctest bubble. Its clock starts at epoch.
 func streamVerifier(t *testing.T, issuers ...TrustedIssuer) (*Verifier, *streamNode) {
 	n, began := new(streamNode), time.Now()
+	n.StandIn = nodeapi.StandInFor(n)
 	n.lifetime.Store(int64(24 * time.Hour))
 	return newVerifier(t, nil, func(c *VerifierConfig) {
 		c.Checker, c.Now = n, func() time.Time { return epoch.Add(time.Since(began)) }

@@ -43,6 +43,8 @@ type Lone struct {
 	sweptAt time.Time
 }
 
+var _ nodeapi.Own = (*Lone)(nil)
+
 // NewLone returns a node.
 func NewLone(cfg LoneConfig) *Lone {
 	alive, end := context.WithCancelCause(context.Background())
@@ -202,6 +204,24 @@ func (*Lone) ClocksAhead() time.Duration { return 0 }
 
 // RecentPause reports no pause, because no other node can write during one.
 func (*Lone) RecentPause() (began, ended time.Duration, ok bool) { return 0, 0, false }
+
+// Retention returns how long a revocation without an expiry lasts.
+func (n *Lone) Retention() time.Duration { return n.Replica.Retention(rescind.MillisOf(n.cfg.Now())) }
+
+// CheckerFor returns held, which may be a wrapper that has its own method Check.
+func (*Lone) CheckerFor(held nodeapi.Checker, _ rescind.Token) nodeapi.Checker { return held }
+
+// AssignRole does nothing, because the node reports no counts.
+func (*Lone) AssignRole(string, recordfmt.Role) {}
+
+// HasStrictMode returns true, because Consume accepts both modes.
+func (*Lone) HasStrictMode() bool { return true }
+
+// ExpectMaxStaleness does nothing, because the node is never behind.
+func (*Lone) ExpectMaxStaleness(time.Duration) {}
+
+// MaxStaleness returns the limit of the node's policy.
+func (n *Lone) MaxStaleness() time.Duration { return n.Policy().MaxStaleness }
 
 // Alive returns a context that ends when the node is closed.
 func (n *Lone) Alive() context.Context { return n.alive }

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"rescind"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/token"
 	"rescind/token/internal/names"
@@ -15,16 +14,14 @@ import (
 func (w *world) setCounters(hasCounters bool) {
 	w.issuer.node = nodeapi.Adapt(w.issuer.config.Checker)
 	if !hasCounters {
-		w.issuer.node = withoutExplain{Node: w.issuer.node}
+		w.issuer.node = withoutCounters(w.issuer.config.Checker)
 	}
 }
 
-// withoutExplain is a node that lacks the method Explain, and so has no counters.
-type withoutExplain struct{ nodeapi.Node }
-
-func (withoutExplain) Explain(rescind.Token) []rescind.Finding { return nil }
-
-func (withoutExplain) HasCounters() bool { return false }
+// withoutCounters hides that checker is one of Rescind's own nodes. Only those are known to store counters.
+func withoutCounters(checker token.Checker) *nodeapi.Adapter {
+	return nodeapi.Adapt(struct{ token.PeersChecker }{checker.(token.PeersChecker)})
+}
 
 func (w *world) hasGeneration(p Pair) bool { return w.refreshToken(p).Claim(names.Generation) != nil }
 

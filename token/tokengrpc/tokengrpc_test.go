@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -26,7 +27,10 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // node answers every check with one verdict.
-type node struct{ verdict atomic.Uint32 }
+type node struct {
+	nodeapi.StandIn
+	verdict atomic.Uint32
+}
 
 func (n *node) Check(rescind.Token) rescind.Verdict { return rescind.Verdict(n.verdict.Load()) }
 

@@ -32,10 +32,8 @@ func TestMain(m *testing.M) {
 // An API takes a follower wherever it takes a member.
 var _ interface {
 	token.LifetimeChecker
-	nodeapi.Fresh
-	nodeapi.Clock
+	nodeapi.Own
 	token.PeersChecker
-	nodeapi.Explainer
 	token.AliveWatcher
 	token.Consumer
 	token.Revoker

@@ -34,7 +34,7 @@ import (
 // anyNode is a member or a follower.
 type anyNode interface {
 	token.Checker
-	nodeapi.Clock
+	nodeapi.Own
 	token.AliveWatcher
 	token.Consumer
 	token.Revoker

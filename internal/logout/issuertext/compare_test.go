@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/protocol/offline"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/token"
 )
 
@@ -24,7 +24,7 @@ func follow(t *testing.T, own issuer) (*Comparison, *bytes.Buffer) {
 	own.Algorithms = []string{"HS256"}
 	own.HS256Secret = []byte(rand.Text() + rand.Text())
 	verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{
-		Checker: offline.Node{Lifetime: time.Hour},
+		Checker: nodeapi.Offline{Lifetime: time.Hour},
 		Issuers: []issuer{own},
 	})
 	if err != nil {

@@ -9,59 +9,57 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/base/defaults"
-	"rescind/internal/protocol/recordfmt"
 )
 
-// Adapter makes a [Node] of any value. Its zero value stands for no node. A verifier keeps the Adapter itself, so that
-// its methods are inlined in a check.
+// Adapter has every method of a member or a follower, whichever of them its node has. Get one from [Adapt]. A verifier
+// keeps the Adapter by value, which saves a check one indirection.
 type Adapter struct {
+	Own // Own is the node, or else its StandIn.
+
 	abilities Ability
 
-	// A field is nil if the node lacks its methods.
+	// These are the promised interfaces. A field is nil if the node lacks its methods.
 	checker   Checker
 	revoker   Revoker
 	suspender Suspender
-	explainer Explainer
-	digester  Digester
-	holder    Holder
-	clock     Clock
-	fresh     Fresh
 	watcher   Watcher
 	lifetime  interface{ MaxLifetime() time.Duration }
-	retainer  interface{ Retention() time.Duration }
 	peers     interface{ ClocksAhead() time.Duration }
-	expecter  interface{ ExpectMaxStaleness(time.Duration) }
-	policy    interface{ MaxStaleness() time.Duration }
-	capacity  interface{ FreeCapacity() int }
-	strict    interface{ HasStrictMode() bool }
-	roles     interface{ AssignRole(string, recordfmt.Role) }
 	consumer  interface {
 		Consume(context.Context, rescind.Token, rescind.Mode) error
-	}
-	suspensions interface {
-		SuspendedUntil(issuer, subject string) (time.Time, bool)
 	}
 	following interface {
 		MaxLifetime() time.Duration
 		ClusterLifetime() time.Duration
 	}
-	raises interface {
-		LifetimeAt(issued rescind.Millis) time.Duration
-	}
-	pauses interface {
-		RecentPause() (began, ended time.Duration, ok bool)
-		FreshWithin(time.Duration) bool
-	}
 }
 
-var _ Node = (*Adapter)(nil)
+// Suspender is a node that can suspend subjects.
+type Suspender interface {
+	Suspend(context.Context, rescind.Suspension, rescind.Ack) (rescind.Receipt, error)
+	Reinstate(context.Context, rescind.Reinstatement, rescind.Ack) (rescind.Receipt, error)
+}
+
+// Ability names methods whose absence changes what the caller does.
+type Ability uint8
+
+// These are the abilities for which [Adapter.Has] answers.
+const (
+	HasRevoke   Ability = 1 << iota // Without it, a verifier stores no records of its own.
+	HasSuspend                      // The node has Suspend and Reinstate.
+	HasConsume                      // Without it, one-time tokens and DPoP are errors.
+	HasLifetime                     // Without it, nobody can compare lifetimes, so each logout must pass [Outlasts].
+	IsFollower                      // The node has ClusterLifetime. Only a follower's lifetimes change at run time.
+
+	// IsOwn means that the node implements [Own]. Without it, a subject's state cannot be shown, DPoP nonces are an
+	// error, changed settings go unnoticed, and refreshes store no counters.
+	IsOwn
+)
 
 var (
 	errNoRevoke  = errors.New("the node takes no revocations")
 	errNoSuspend = errors.New("the node takes no suspensions")
 	errNoConsume = errors.New("the node takes no one-time tokens")
-	errNoWaitFor = errors.New("the node cannot wait for versions")
 )
 
 // Adapt returns the adapter of node, which may be nil. It calls none of the node's methods.
@@ -70,25 +68,16 @@ func Adapt(node any) *Adapter {
 	a.note(HasRevoke, assign(&a.revoker, node))
 	a.note(HasSuspend, assign(&a.suspender, node))
 	a.note(HasConsume, assign(&a.consumer, node))
-	a.note(HasExplain, assign(&a.explainer, node))
-	a.note(HasDigest, assign(&a.digester, node))
-	a.note(HasHoldings, assign(&a.holder, node))
 	a.note(HasLifetime, assign(&a.lifetime, node))
-	a.note(HasRetention, assign(&a.retainer, node))
-	a.note(HasClock, assign(&a.clock, node))
-	a.note(HasFreshness, assign(&a.fresh, node))
 	a.note(IsFollower, assign(&a.following, node))
+	a.note(IsOwn, assign(&a.Own, node))
 	assign(&a.checker, node)
 	assign(&a.watcher, node)
 	assign(&a.peers, node)
-	assign(&a.expecter, node)
-	assign(&a.policy, node)
-	assign(&a.capacity, node)
-	assign(&a.strict, node)
-	assign(&a.roles, node)
-	assign(&a.suspensions, node)
-	assign(&a.raises, node)
-	assign(&a.pauses, node)
+
+	if !a.Has(IsOwn) {
+		a.Own = StandInFor(a.checker)
+	}
 	return a
 }
 
@@ -103,20 +92,25 @@ func (a *Adapter) note(ability Ability, has bool) {
 	}
 }
 
+// Has reports whether the node has the methods of an ability.
+func (a *Adapter) Has(ability Ability) bool { return a.abilities&ability == ability }
+
 // Missing names the methods whose absence weakens checks or logouts. Members, followers and the node of package
 // rescindtest have them all.
 func (a *Adapter) Missing() (methods []string) {
 	for name, ability := range map[string]any{
-		"MaxLifetime": a.lifetime, "KnowsTime": a.clock, "ClocksAhead": a.peers, "RecentPause": a.pauses,
-		"FreshWithin/WaitFor": a.fresh, "Explain": a.explainer, "Digest": a.digester, "Holdings/MayHold": a.holder,
-		"FreeCapacity": a.capacity, "Suspend/Reinstate": a.suspender, "SuspendedUntil": a.suspensions,
-		"Consume": a.consumer, "WatchToken": a.watcher,
+		"MaxLifetime": a.lifetime, "ClocksAhead": a.peers, "Suspend/Reinstate": a.suspender, "Consume": a.consumer,
+		"WatchToken": a.watcher,
 	} {
 		if ability == nil {
 			methods = append(methods, name)
 		}
 	}
 	slices.Sort(methods)
+
+	if !a.Has(IsOwn) {
+		methods = append(methods, "(the methods that only Rescind's own nodes have)")
+	}
 	return methods
 }
 
@@ -128,10 +122,7 @@ func (a *Adapter) WarnOfMissing(log *slog.Logger, node any) {
 	}
 }
 
-// The remaining methods implement Node, which documents them.
-
-func (a *Adapter) Has(ability Ability) bool { return a.abilities&ability == ability }
-
+// Revoke fails without HasRevoke.
 func (a *Adapter) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	if a.revoker == nil {
 		return rescind.Receipt{}, errNoRevoke
@@ -139,6 +130,7 @@ func (a *Adapter) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.
 	return a.revoker.Revoke(ctx, r, ack)
 }
 
+// Suspend fails without HasSuspend.
 func (a *Adapter) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
 	if a.suspender == nil {
 		return rescind.Receipt{}, errNoSuspend
@@ -146,6 +138,7 @@ func (a *Adapter) Suspend(ctx context.Context, s rescind.Suspension, ack rescind
 	return a.suspender.Suspend(ctx, s, ack)
 }
 
+// Reinstate fails without HasSuspend.
 func (a *Adapter) Reinstate(ctx context.Context, r rescind.Reinstatement, ack rescind.Ack) (rescind.Receipt, error) {
 	if a.suspender == nil {
 		return rescind.Receipt{}, errNoSuspend
@@ -153,6 +146,7 @@ func (a *Adapter) Reinstate(ctx context.Context, r rescind.Reinstatement, ack re
 	return a.suspender.Reinstate(ctx, r, ack)
 }
 
+// Consume fails without HasConsume.
 func (a *Adapter) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
 	if a.consumer == nil {
 		return errNoConsume
@@ -160,43 +154,15 @@ func (a *Adapter) Consume(ctx context.Context, t rescind.Token, mode rescind.Mod
 	return a.consumer.Consume(ctx, t, mode)
 }
 
-func (a *Adapter) MayBeStrict() bool { return a.strict == nil || a.strict.HasStrictMode() }
-
-func (a *Adapter) Explain(t rescind.Token) []rescind.Finding {
-	if a.explainer == nil {
-		return nil
-	}
-	return a.explainer.Explain(t)
-}
-
-func (a *Adapter) Digest(key rescind.Key) rescind.Digest { return a.digester.Digest(key) }
-
-func (a *Adapter) MayHold(issuer string) func() bool { return a.holder.MayHold(issuer) }
-
-func (a *Adapter) Holdings() map[uint32]rescind.Holding { return a.holder.Holdings() }
-
-func (a *Adapter) AssignRole(issuer string, role recordfmt.Role) {
-	if a.roles != nil {
-		a.roles.AssignRole(issuer, role)
-	}
-}
-
-func (a *Adapter) HasCounters() bool { return a.explainer != nil }
-
+// SuspendedUntil is the method of Own, but also takes the empty subject of a token without a user.
 func (a *Adapter) SuspendedUntil(issuer, subject string) (until time.Time, ok bool) {
-	if a.suspensions == nil || subject == "" {
+	if subject == "" {
 		return time.Time{}, false
 	}
-	return a.suspensions.SuspendedUntil(issuer, subject)
+	return a.Own.SuspendedUntil(issuer, subject)
 }
 
-func (a *Adapter) FreeCapacity() int {
-	if a.capacity == nil {
-		return defaults.MaxRevocations
-	}
-	return a.capacity.FreeCapacity()
-}
-
+// MaxLifetime returns the longest lifetime of a token. Without HasLifetime, that is rescind.MaxLifetimeLimit.
 func (a *Adapter) MaxLifetime() time.Duration {
 	if a.lifetime == nil {
 		return rescind.MaxLifetimeLimit
@@ -204,13 +170,7 @@ func (a *Adapter) MaxLifetime() time.Duration {
 	return a.lifetime.MaxLifetime()
 }
 
-func (a *Adapter) LifetimeAt(issued rescind.Millis) time.Duration {
-	if a.raises == nil {
-		return rescind.MaxLifetimeLimit
-	}
-	return a.raises.LifetimeAt(issued)
-}
-
+// ClusterLifetime returns how long a follower's cluster keeps a revocation. At other nodes, that is MaxLifetime.
 func (a *Adapter) ClusterLifetime() time.Duration {
 	if a.following == nil {
 		return a.MaxLifetime()
@@ -218,20 +178,7 @@ func (a *Adapter) ClusterLifetime() time.Duration {
 	return a.following.ClusterLifetime()
 }
 
-func (a *Adapter) Retention() time.Duration {
-	if a.retainer == nil {
-		return 0
-	}
-	return a.retainer.Retention()
-}
-
-func (a *Adapter) KnowsTime() bool {
-	if a.clock == nil {
-		return a.checker == nil || a.checker.Check(rescind.Token{}) != rescind.Unknown
-	}
-	return a.clock.KnowsTime()
-}
-
+// ClocksAhead returns the lead of the fastest clock that the node has measured, or 0 if the node lacks the method.
 func (a *Adapter) ClocksAhead() time.Duration {
 	if a.peers == nil {
 		return 0
@@ -239,42 +186,13 @@ func (a *Adapter) ClocksAhead() time.Duration {
 	return a.peers.ClocksAhead()
 }
 
-func (a *Adapter) RecentPause() (began, ended time.Duration, ok bool) {
-	if a.pauses == nil {
-		return 0, 0, false
-	}
-	return a.pauses.RecentPause()
-}
-
+// HasCaughtUp reports whether the node has all that happened during its RecentPause.
 func (a *Adapter) HasCaughtUp() bool {
 	_, ended, paused := a.RecentPause()
-	return !paused || a.pauses.FreshWithin(ended)
+	return !paused || a.FreshWithin(ended)
 }
 
-func (a *Adapter) FreshWithin(limit time.Duration) bool {
-	return a.fresh != nil && a.fresh.FreshWithin(limit)
-}
-
-func (a *Adapter) WaitFor(ctx context.Context, version string) error {
-	if a.fresh == nil {
-		return errNoWaitFor
-	}
-	return a.fresh.WaitFor(ctx, version)
-}
-
-func (a *Adapter) ExpectMaxStaleness(limit time.Duration) {
-	if a.expecter != nil {
-		a.expecter.ExpectMaxStaleness(limit)
-	}
-}
-
-func (a *Adapter) MaxStaleness() (limit time.Duration, ok bool) {
-	if a.policy == nil {
-		return 0, false
-	}
-	return a.policy.MaxStaleness(), true
-}
-
+// Watcher returns the node. If that lacks WatchToken, it returns a Watcher that checks the token every second.
 func (a *Adapter) Watcher() Watcher {
 	if a.watcher == nil {
 		return poller{Checker: a.checker}

@@ -66,7 +66,7 @@ type Rules struct {
 	trustedProxies []netip.Prefix
 
 	urls     []string
-	node     nodeapi.Node // of Config.Once
+	node     *nodeapi.Adapter // of Config.Once
 	verifier *token.Verifier
 	schemes  token.Schemes // of access tokens that have the scope of administrators
 	log      *slog.Logger

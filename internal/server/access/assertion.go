@@ -16,7 +16,6 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
-	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/parties"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/token/jwks"
@@ -69,7 +68,7 @@ func (ru *Rules) asserted(r *http.Request, form url.Values) (*parties.Client, er
 	case base == "" || len(claims.Audience) == 0 || slices.ContainsFunc(claims.Audience, foreign):
 		return nil, badAssertion("must have as its only aud the issuer or an endpoint in this node's metadata")
 	case timely.Validate(claims) != nil || time.Until(claims.ExpiresAt.Time) > maxAssertionLifetime:
-		if ru.node.Has(nodeapi.HasClock) && !ru.node.KnowsTime() {
+		if !ru.node.KnowsTime() {
 			return nil, rescind.ErrNotReady
 		}
 		return nil, badAssertion("must be valid now and expire within an hour")

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
@@ -41,10 +42,7 @@ func (a *API) readyz(w http.ResponseWriter, _ *http.Request) {
 // readyzFresh is like readyz, but also fails while the node refuses checks as stale. A node that never does so fails it
 // while its staleness is unknown or exceeds the maximum.
 func (a *API) readyzFresh(w http.ResponseWriter, _ *http.Request) {
-	most, isKnown := a.logout.Node.MaxStaleness()
-	if !isKnown {
-		most = replica.DefaultMaxStaleness
-	}
+	most := cmp.Or(a.logout.Node.MaxStaleness(), replica.DefaultMaxStaleness)
 	isRefusing := nodeapi.RefusesAsStale(a.cfg.Node)
 	st := a.cfg.Node.Status()
 	ready := a.readiness(st)

@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 )
 
@@ -54,6 +55,8 @@ func (n *FakeNode) Explain(t rescind.Token) (out []rescind.Finding) {
 
 // FakeNode is a node in memory. Its checks reflect its revocations, and its exported fields inject failures.
 type FakeNode struct {
+	nodeapi.StandIn
+
 	Mu      sync.Mutex
 	Records map[rescind.Key]rescind.Record
 	calls   []Call
@@ -86,7 +89,7 @@ type Call struct {
 
 // NewFakeNode returns a ready node with two peers that acknowledge every revocation.
 func NewFakeNode() *FakeNode {
-	return &FakeNode{
+	n := &FakeNode{
 		Records: make(map[rescind.Key]rescind.Record),
 		Watches: make(map[*watch]bool),
 		Verdict: rescind.Valid,
@@ -97,6 +100,8 @@ func NewFakeNode() *FakeNode {
 			Cluster: "test", Name: "a", Ready: true, Staleness: cluster.Staleness{Known: true}, Max: 1000,
 		},
 	}
+	n.StandIn = nodeapi.StandInFor(n)
+	return n
 }
 
 func (n *FakeNode) Check(t rescind.Token) rescind.Verdict {
@@ -187,7 +192,7 @@ func (n *FakeNode) keep(ctx context.Context, rev rescind.Revocation, ack rescind
 
 func (n *FakeNode) Status() cluster.Status { return n.State }
 
-// FreshWithin and WaitFor implement nodeapi.Fresh. The node holds version "1-1", and its staleness comes from its
+// FreshWithin and WaitFor implement nodeapi.Own. The node holds version "1-1", and its staleness comes from its
 // status.
 func (n *FakeNode) FreshWithin(max time.Duration) bool {
 	return n.State.Staleness.Known && n.State.Staleness.Bound <= max

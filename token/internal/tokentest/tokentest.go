@@ -16,6 +16,7 @@ import (
 	"unsafe"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/token/jwks"
 )
@@ -40,6 +41,7 @@ func Advance(d time.Duration) { <-time.After(d) }
 
 // Node is the simplest Checker and Revoker: a map whose records merge as package rescind defines.
 type Node struct {
+	nodeapi.StandIn
 	now func() time.Time
 
 	mu       sync.Mutex
@@ -52,7 +54,9 @@ type Node struct {
 
 // NewNode returns a node on which nothing is revoked.
 func NewNode(now func() time.Time) *Node {
-	return &Node{now: now, Records: make(map[rescind.Key]rescind.Record), Override: rescind.Valid}
+	n := &Node{now: now, Records: make(map[rescind.Key]rescind.Record), Override: rescind.Valid}
+	n.StandIn = nodeapi.StandInFor(n)
+	return n
 }
 
 // Check answers as a cluster's node would.
@@ -170,7 +174,7 @@ type Doubter struct {
 	Knows bool
 }
 
-// KnowsTime makes it a nodeapi.Clock.
+// KnowsTime returns d.Knows.
 func (d *Doubter) KnowsTime() bool { return d.Knows }
 
 // Consume lets everything through.
