@@ -25,6 +25,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/server/feed"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
@@ -38,6 +39,9 @@ type anyNode interface {
 	token.AliveWatcher
 	token.Consumer
 	token.Revoker
+	feed.Node
+	Suspensions() int
+	Backup(context.Context, io.Writer) (records int, err error)
 }
 
 // streamHost serves every kind of stream from one node and one verifier.

@@ -13,6 +13,7 @@ package admin
 
 import (
 	"context"
+	"io"
 	"iter"
 	"log/slog"
 	"time"
@@ -22,17 +23,27 @@ import (
 	"rescind/internal/server/revoke"
 )
 
-// Node is the part of a node that the admin endpoints need. *cluster.Node implements it. Some endpoints need
-// further methods, such as those of [Archive].
+// Node is what the admin endpoints need of a member or a follower. *cluster.Node documents the methods.
 type Node interface {
 	Status() cluster.Status
 	Watch(ctx context.Context) iter.Seq[cluster.Event]
+	Backup(ctx context.Context, w io.Writer) (records int, err error)
+}
+
+// Member has the methods that a follower lacks. *cluster.Node implements and documents them.
+type Member interface {
+	Restore(ctx context.Context, r io.Reader) (cluster.Restored, error)
+	RestoreRetired(ctx context.Context, r io.Reader) (cluster.Restored, error)
+	AcceptLoss(ctx context.Context) error
+	Forget(ctx context.Context, name string) error
+	InMemory() bool
 }
 
 // Endpoints holds the handlers for one version of the settings. Its fields must not change once it is in use.
 type Endpoints struct {
 	*revoke.Revoker
-	Node Node
+	Node   Node
+	Member Member // Member is nil at a follower, and the endpoints that need it then answer 501.
 
 	Issuer      string        // the default for revocations that omit iss; "" means none
 	MaxLifetime time.Duration // the longest lifetime of a token or revocation; a follower uses ClusterLifetime

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -9,30 +8,11 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/cluster"
 	"rescind/internal/base/problem"
 	"rescind/internal/server/access"
 	"rescind/internal/server/wire"
 	"rescind/internal/storage/backup"
 )
-
-// Archive is a Node whose revocations can be backed up and restored. *cluster.Node implements it, and a follower
-// has only Backup. An endpoint answers 501 if the node lacks its method.
-type Archive interface {
-	Backup(ctx context.Context, w io.Writer) (records int, err error)
-	Restore(ctx context.Context, r io.Reader) (cluster.Restored, error)
-	RestoreRetired(ctx context.Context, r io.Reader) (cluster.Restored, error)
-}
-
-// backupSource is the part of Archive that followers have too.
-type backupSource interface {
-	Backup(ctx context.Context, w io.Writer) (records int, err error)
-}
-
-// restorer is the part of Archive that restores a backup under the current key.
-type restorer interface {
-	Restore(ctx context.Context, r io.Reader) (cluster.Restored, error)
-}
 
 const (
 	octets     = "application/octet-stream"
@@ -42,11 +22,6 @@ const (
 // GetBackup streams a backup of all revocations. If the backup fails partway, GetBackup aborts the connection,
 // because the status has already been sent. A truncated file is not a valid backup.
 func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
-	archive, ok := e.Node.(backupSource)
-	if !ok {
-		problem.NotHere.Write(w, "this node does not support backups")
-		return nil
-	}
 	// A follower may still hold the last copy of the list, so its Backup decides.
 	if st := e.Node.Status(); !st.Ready && st.Follows == nil {
 		problem.NotReady.Write(w, problem.NotReady.Detail)
@@ -55,7 +30,7 @@ func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Content-Type", octets)
 	w.Header().Set("Content-Disposition", `attachment; filename="revocations.rescind"`)
 	control := http.NewResponseController(w)
-	records, err := archive.Backup(r.Context(), slowWriter{w, control})
+	records, err := e.Node.Backup(r.Context(), slowWriter{w, control})
 	if errors.Is(err, rescind.ErrNotReady) || errors.Is(err, rescind.ErrClosed) { // nothing has been written
 		w.Header().Del("Content-Disposition")
 		return err
@@ -75,15 +50,14 @@ const maxDiscarded = 1 << 30
 
 // PostBackup merges the backup in the request body into the node's revocations.
 func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
-	var restore func(context.Context, io.Reader) (cluster.Restored, error)
-	retired := r.URL.Query().Get("allow_retired_key") == "true"
-	if node, ok := e.Node.(restorer); ok && !retired {
-		restore = node.Restore
-	} else if node, ok := e.Node.(Archive); ok {
-		restore = node.RestoreRetired
-	} else {
+	if e.Member == nil {
 		problem.NotHere.Write(w, "this node stores no revocations; restore the backup at a member")
 		return nil
+	}
+	restore := e.Member.Restore
+	retired := r.URL.Query().Get("allow_retired_key") == "true"
+	if retired {
+		restore = e.Member.RestoreRetired
 	}
 	if err := wire.CheckType(r.Header, octets); err != nil {
 		return err

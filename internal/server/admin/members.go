@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -33,20 +32,14 @@ func newQuorum(q *cluster.Quorum) *quorumJSON {
 	}
 }
 
-// lossAcceptor is a Node of named members; *cluster.Node is one.
-type lossAcceptor interface {
-	AcceptLoss(context.Context) error
-}
-
 // PostAcceptLoss records an administrator's decision to give up the revocations that existed only in lost data
 // directories.
 func (e *Endpoints) PostAcceptLoss(w http.ResponseWriter, r *http.Request) error {
-	node, ok := e.Node.(lossAcceptor)
-	if !ok {
+	if e.Member == nil {
 		problem.NotHere.Write(w, "this node has no configured member list (cluster.members)")
 		return nil
 	}
-	err := node.AcceptLoss(r.Context())
+	err := e.Member.AcceptLoss(r.Context())
 	return e.audit(w, r, err, "accepts the loss of what only lost folders held", "loss not accepted")
 }
 
@@ -57,20 +50,14 @@ const (
 	ForgetPath   = MemberPrefix + "{name}" + ForgetSuffix
 )
 
-// forgetter is a Node that has members; *cluster.Node is one.
-type forgetter interface {
-	Forget(ctx context.Context, name string) error
-}
-
 // PostForget removes an unreachable member from this node's list.
 func (e *Endpoints) PostForget(w http.ResponseWriter, r *http.Request) error {
-	node, ok := e.Node.(forgetter)
-	if !ok {
+	if e.Member == nil {
 		problem.NotHere.Write(w, "this node is a follower; send the request to each member instead")
 		return nil
 	}
 	name := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, MemberPrefix), ForgetSuffix)
-	err := node.Forget(r.Context(), name)
+	err := e.Member.Forget(r.Context(), name)
 	return e.audit(w, r, err, "member removed", "member not removed", "member", fmt.Sprintf("%.255s", name))
 }
 

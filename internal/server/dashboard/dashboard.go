@@ -36,6 +36,9 @@ import (
 type Node interface {
 	Status() cluster.Status
 
+	// Suspensions returns how many subjects are suspended.
+	Suspensions() int
+
 	// Watch yields the node's events from the time of the call until ctx ends or the node closes.
 	Watch(ctx context.Context) iter.Seq[cluster.Event]
 }

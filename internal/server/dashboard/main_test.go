@@ -26,6 +26,8 @@ type fakeNode struct {
 	watched chan struct{} // gets one for each Watch
 }
 
+func (*fakeNode) Suspensions() int { return 0 }
+
 func newFakeNode() *fakeNode {
 	return &fakeNode{
 		status: cluster.Status{Name: "a", Ready: true, Staleness: cluster.Staleness{Known: true}},

@@ -75,7 +75,7 @@ type state struct {
 	HasOffsets bool // Some member's clock is noticeably off.
 	Matrix     matrix
 	Scopes     []scopeRow
-	Suspended  int // the number of suspended users; -1 if the node cannot count them
+	Suspended  int // the number of suspended users
 	Transports []delivery.Status
 	Events     []event
 
@@ -140,10 +140,7 @@ func (d *Dashboard) look(now time.Time) state {
 	for _, scope := range rescind.Scopes() {
 		s.Scopes = append(s.Scopes, scopeRow{scope.String(), classOf(scope), st.Revocations[scope], lastMinute(rates, scope)})
 	}
-	s.Suspended = -1
-	if counter, ok := d.cfg.Node.(interface{ Suspensions() int }); ok {
-		s.Suspended = counter.Suspensions()
-	}
+	s.Suspended = d.cfg.Node.Suspensions()
 	s.Tiles, s.Internals = tiles(st)
 	return s
 }

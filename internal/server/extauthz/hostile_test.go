@@ -31,13 +31,16 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"rescind/internal/server/forwardauth"
 	"rescind/internal/testing/fixtures"
 )
 
-// readyAPI is an API that is ready, and is asked nothing else.
+// readyAPI is an API that is ready, and is asked for no check.
 type readyAPI struct{ API }
 
 func (readyAPI) Ready() bool { return true }
+
+func (readyAPI) GRPCLimitStats() *forwardauth.LimitStats { return new(forwardauth.LimitStats) }
 
 // stranger is an unauthenticated client of the gRPC port that sends arbitrary HTTP/2 frames.
 type stranger struct {

@@ -23,6 +23,9 @@ type API interface {
 
 	// Ready reports whether the node should receive traffic.
 	Ready() bool
+
+	// GRPCLimitStats returns the counters in which the server counts the calls that its limits refuse.
+	GRPCLimitStats() *forwardauth.LimitStats
 }
 
 const (
@@ -82,18 +85,8 @@ func NewGRPCServer(api API, limiter *CallLimiter, options ...grpc.ServerOption) 
 	return newGRPCServer(api, limiter, messageWithin, options)
 }
 
-// limitStatsOf returns the counters that api exports as metrics, or unexported counters if api has none.
-func limitStatsOf(api API) *forwardauth.LimitStats {
-	if counting, ok := api.(interface {
-		GRPCLimitStats() *forwardauth.LimitStats
-	}); ok {
-		return counting.GRPCLimitStats()
-	}
-	return new(forwardauth.LimitStats)
-}
-
 func newGRPCServer(api API, limiter *CallLimiter, within time.Duration, options []grpc.ServerOption) *grpc.Server {
-	c := calls{limiter: limiter, within: within, refused: limitStatsOf(api)}
+	c := calls{limiter: limiter, within: within, refused: api.GRPCLimitStats()}
 	server := grpc.NewServer(slices.Concat([]grpc.ServerOption{
 		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxConcurrentStreams(maxStreams), grpc.MaxHeaderListSize(maxHeaders),
 		grpc.InitialWindowSize(streamWindow), grpc.InitialConnWindowSize(connectionWindow),

@@ -78,10 +78,6 @@ type Node interface {
 // Serve handles GET /v1/feed?after=&wait= for n. Once the context named closing ends, a waiting reader gets its
 // response at once, so that it can continue at another node.
 func Serve(w http.ResponseWriter, r *http.Request, n Node, closing context.Context) {
-	if m, ok := n.(interface{ InMemory() bool }); ok && m.InMemory() {
-		problem.NotHere.Write(w, problem.NoCopyOfMemory("the feed"))
-		return
-	}
 	feed, secrets := n.Feed()
 	if feed == nil {
 		problem.NotHere.Write(w, "the feed is disabled on this node; set follow.listen to enable it")

@@ -185,12 +185,11 @@ func (f *router) oauthLimited(next handler) http.HandlerFunc {
 
 // getFeed answers programs that follow the node over HTTP.
 func (a *API) getFeed(w http.ResponseWriter, r *http.Request) {
-	n, ok := a.cfg.Node.(feed.Node)
-	if !ok {
-		problem.NotHere.Write(w, "this node does not serve a feed")
+	if a.member != nil && a.member.InMemory() {
+		problem.NotHere.Write(w, problem.NoCopyOfMemory("the feed"))
 		return
 	}
-	feed.Serve(w, r, n, a.drained)
+	feed.Serve(w, r, a.cfg.Node, a.drained)
 }
 
 // listener selects the endpoints that a handler serves.

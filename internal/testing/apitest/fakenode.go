@@ -2,6 +2,7 @@ package apitest
 
 import (
 	"context"
+	"io"
 	"iter"
 	"slices"
 	"sync"
@@ -9,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/follow"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 )
@@ -165,10 +167,7 @@ func (n *FakeNode) Revoke(ctx context.Context, rev rescind.Revocation, ack resci
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
-	rec := rescind.Record{
-		Digest: recordfmt.MakeDigest(rev.Scope, 0x0123456789abcdef, 0xfedcba9876543210), IssuedBefore: before,
-		ExpiresAt: expires,
-	}
+	rec := rescind.Record{Digest: n.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires}
 	receipt := rescind.Receipt{
 		Digest: rec.Digest, IssuedBefore: before.Time(), ExpiresAt: expires.Time(), Version: "1-1",
 		Acknowledged: n.Acks, Missing: n.Missing,
@@ -181,6 +180,11 @@ func (n *FakeNode) Revoke(ctx context.Context, rev rescind.Revocation, ack resci
 	return receipt, nil
 }
 
+// Digest returns the same digest for all keys of a scope.
+func (*FakeNode) Digest(key rescind.Key) rescind.Digest {
+	return recordfmt.MakeDigest(key.Scope, 0x0123456789abcdef, 0xfedcba9876543210)
+}
+
 func (n *FakeNode) keep(ctx context.Context, rev rescind.Revocation, ack rescind.Ack, rec rescind.Record) {
 	n.Mu.Lock()
 	defer n.Mu.Unlock()
@@ -191,6 +195,15 @@ func (n *FakeNode) keep(ctx context.Context, rev rescind.Revocation, ack rescind
 }
 
 func (n *FakeNode) Status() cluster.Status { return n.State }
+
+// Suspensions returns 0, because the fake takes no suspensions.
+func (*FakeNode) Suspensions() int { return 0 }
+
+// Backup writes nothing.
+func (*FakeNode) Backup(context.Context, io.Writer) (records int, err error) { return 0, nil }
+
+// Feed returns no feed, as a node does that accepts no followers.
+func (*FakeNode) Feed() (feed *follow.Feed, tokens []string) { return nil, nil }
 
 // FreshWithin and WaitFor implement nodeapi.Own. The node holds version "1-1", and its staleness comes from its
 // status.
