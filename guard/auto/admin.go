@@ -34,10 +34,10 @@ type adminServer struct {
 
 // serveAdmin listens on admin.addr. The API shares the guard's verifier and issuer name, so that what an administrator
 // revokes is what the guard checks.
-func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminServer, error) {
+func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) error {
 	c, err := startup.AdminConfig(r.settings)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
 	log := r.app.Logger.With("component", "rescind")
@@ -52,11 +52,11 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 
 	api, err := httpapi.New(c)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	listener, err := net.Listen("tcp", r.settings.Admin.Addr)
 	if err != nil {
-		return nil, fmt.Errorf("admin.addr: %w; each replica on a host needs its own port", err)
+		return fmt.Errorf("admin.addr: %w; each replica on a host needs its own port", err)
 	}
 
 	hasAdministrators := c.AdminToken != nil || len(c.Admins) > 0 || c.AdminScope != ""
@@ -79,7 +79,8 @@ func (r *replica) serveAdmin(verifier *token.Verifier, issuer string) (*adminSer
 		}
 	})
 	log.Info("serving the admin API", "address", listener.Addr().String())
-	return s, nil
+	r.admin = s
+	return nil
 }
 
 // adminAndChecks adds /v1/check to the admin endpoints, because a replica has no other listener for 'rescind check'.

@@ -9,9 +9,8 @@ import (
 	"rescind"
 	"rescind/guard"
 	"rescind/guard/internal/opening"
-	list "rescind/internal/replica"
+	"rescind/internal/replica"
 	"rescind/internal/wiring/settingtext"
-	"rescind/token"
 )
 
 var errAlone = errors.New("RESCIND_CLUSTER_FOLLOW is none, so this guard has an empty list of its own, and no other " +
@@ -32,12 +31,15 @@ func openAlone(ctx context.Context, app opening.Application, environ []string, c
 	}
 
 	cfg.Lifetime = cmp.Or(cfg.Lifetime, rescind.MaxLifetimeLimit)
-	node := list.NewLone(list.LoneConfig{
-		Now:            time.Now,
-		MaxLifetime:    cfg.Lifetime,
-		MaxRevocations: opening.DefaultCapacity(),
-	})
-	g, err := guard.Open(ctx, loneNode{Lone: node}, cfg)
+	start := func() (opening.Started, error) {
+		node := replica.NewLone(replica.LoneConfig{
+			Now:            time.Now,
+			MaxLifetime:    cfg.Lifetime,
+			MaxRevocations: opening.DefaultCapacity(),
+		})
+		return opening.Started{Node: loneNode{Lone: node}, Close: node.Close}, nil
+	}
+	g, err := guard.Open(ctx, &opening.Backend{Package: "followguard", StartNode: start}, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -45,14 +47,8 @@ func openAlone(ctx context.Context, app opening.Application, environ []string, c
 	return g, nil
 }
 
-// loneNode is both the node and the backend of a guard without a parent.
-type loneNode struct{ *list.Lone }
-
-// Start returns the node, which is always ready.
-func (n loneNode) Start() (guard.Node, error) { return n, nil }
-
-// Serve has nothing to wait for.
-func (loneNode) Serve(context.Context, *token.Verifier, string) error { return nil }
+// loneNode is the node of a guard without a parent.
+type loneNode struct{ *replica.Lone }
 
 // Promise is like follower.Node.Promise, but never returns nil.
 func (loneNode) Promise() error { return errAlone }

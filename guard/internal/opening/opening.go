@@ -1,5 +1,5 @@
-// Package opening holds what the packages that open a guard have in common: how an application that hosts a node
-// describes that node, waits for it, and learns of its problems.
+// Package opening holds what the packages that open a guard have in common: their [Backend], and how an
+// application that hosts a node describes that node, waits for it, and learns of its problems.
 package opening
 
 import (
