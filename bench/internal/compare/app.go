@@ -89,7 +89,7 @@ func guardConfig(db *sql.DB, signer *fixture.Signer, environ []string) guard.Con
 		firstDeployment := "RESCIND_STORE_EMPTY_UNTIL=" + time.Now().Add(time.Hour).Format(time.RFC3339)
 		environ = append(slices.Clip(environ), firstDeployment)
 	}
-	cfg.Getenv = func(name string) string { return lookUpVariable(environ, name) }
+	cfg.Getenv = func(name string) string { return fixture.LookUpVariable(environ, name) }
 	if cfg.Secret, _ = signer.Public.([]byte); cfg.Secret == nil {
 		cfg.Issuer = signer.Trust
 	}

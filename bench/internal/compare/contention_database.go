@@ -163,7 +163,7 @@ func openInserter(ctx context.Context, f *fixture.Fixture, environ []string) (in
 	}
 	db.SetMaxOpenConns(insertConnections)
 	db.SetMaxIdleConns(insertConnections)
-	kind := kindOf(lookUpVariable(environ, databaseVariable))
+	kind := kindOf(fixture.LookUpVariable(environ, databaseVariable))
 	insert, err := db.PrepareContext(ctx, dialects[kind].insert)
 	return inserter{insert: insert}, err
 }

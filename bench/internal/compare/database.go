@@ -9,7 +9,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -75,16 +74,6 @@ func replicaVariables(shared []string, gossip bool) ([]string, error) {
 	return append(slices.Clone(shared), "RESCIND_GOSSIP_BIND="+addr), err
 }
 
-// lookUpVariable returns the value of a variable in environ, or "".
-func lookUpVariable(environ []string, name string) string {
-	for _, pair := range environ {
-		if value, ok := strings.CutPrefix(pair, name+"="); ok {
-			return value
-		}
-	}
-	return ""
-}
-
 // statements counts the statements that this process has sent to PostgreSQL through openPool.
 var statements statementCounter
 
@@ -102,7 +91,7 @@ func (*statementCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQuer
 
 // openPool returns the application's pool with the defaults of database/sql, or nil if environ names no database.
 func openPool(f *fixture.Fixture, environ []string) (*sql.DB, error) {
-	url := lookUpVariable(environ, databaseVariable)
+	url := fixture.LookUpVariable(environ, databaseVariable)
 	if url == "" {
 		return nil, nil
 	}
@@ -127,7 +116,7 @@ func openPool(f *fixture.Fixture, environ []string) (*sql.DB, error) {
 type blacklist struct{ postgresTable }
 
 func openBlacklist(ctx context.Context, f *fixture.Fixture, environ []string) (b blacklist, err error) {
-	cfg, err := pgxpool.ParseConfig(lookUpVariable(environ, databaseVariable))
+	cfg, err := pgxpool.ParseConfig(fixture.LookUpVariable(environ, databaseVariable))
 	if err != nil {
 		return b, err
 	}

@@ -9,6 +9,4 @@
 //   - [Sessions] compares package guard/sessions with a hand-written table.
 //   - [Fleet] follows a logout through servers with disks to many API nodes, for Rescind, Redis and NATS.
 //   - [Size] measures what each import adds to a program.
-//
-// [StartAPI] starts the replicas of bench propagation --quick.
 package compare

@@ -181,8 +181,8 @@ func (b *replicasBench) parse(ctx context.Context, args []string) error {
 	switch {
 	case len(b.sizes) == 0 || !b.sizes.Within(3, maxReplicas):
 		return fmt.Errorf("use --replicas from 3 to %d", maxReplicas)
-	case b.fleet <= gossipSeeds || b.fleet > maxFleet:
-		return fmt.Errorf("use a --fleet from %d to %d", gossipSeeds+1, maxFleet)
+	case b.fleet <= fixture.GossipSeeds || b.fleet > maxFleet:
+		return fmt.Errorf("use a --fleet from %d to %d", fixture.GossipSeeds+1, maxFleet)
 	case b.rate < 1 || b.rate > maxFleetRate:
 		return fmt.Errorf("use a --rate from 1 to %d", maxFleetRate)
 	case min(b.duration, b.idle) <= 0:

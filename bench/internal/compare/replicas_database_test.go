@@ -24,7 +24,7 @@ func TestAReplicaKnowsItsDatabaseOnlyByTheDistantAddress(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if got := lookUpVariable(args, databaseVariable); got != dsn(distant) || distant == server {
+			if got := fixture.LookUpVariable(args, databaseVariable); got != dsn(distant) || distant == server {
 				t.Errorf("the replica gets %s, want the distant address %s", got, distant)
 			}
 			if !slices.Contains(shared, databaseVariable+"="+dsn(server)) {

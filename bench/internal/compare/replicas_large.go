@@ -51,7 +51,7 @@ type largeSettings struct {
 }
 
 func (s *largeSettings) addFlags(fs *flag.FlagSet) {
-	fs.StringVar(&s.baseline, "baseline", "", "for --database large: a `commit` to compare with, or its program bench")
+	fs.StringVar(&s.baseline, "baseline", "", "for --database large: a `commit` to compare with, or its program lab")
 	fs.StringVar(&s.transport, "transport", recommended, "for --database large: gossip, nats or both")
 	fs.StringVar(&s.phases, "phases", allPhases, "for --database large: what each fleet goes through")
 }
@@ -132,8 +132,8 @@ func baselineProgram(ctx context.Context, f *fixture.Fixture, baseline string) (
 	if file, err := os.Stat(baseline); err == nil && !file.IsDir() {
 		return filepath.Abs(baseline)
 	}
-	program := filepath.Join(f.Dir, "bench")
-	build := func() error { return proc.BuildAt(ctx, baseline, "bench", program) }
+	program := filepath.Join(f.Dir, "lab")
+	build := func() error { return proc.BuildAt(ctx, baseline, "bench/lab", program) }
 	return program, report.Step(ctx, "building "+baseline, build)
 }
 

@@ -57,8 +57,6 @@ func serveApp(ctx context.Context, f *fixture.Fixture, addr, hexSecret, kind str
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/hello", a.hello)
-	mux.Handle("/me", a.hello)
-	mux.Handle("/login", loginHandler(secret))
 	mux.Handle("/logout", a.logout)
 	mux.HandleFunc("/work", func(http.ResponseWriter, *http.Request) {
 		for began := time.Now(); time.Since(began) < busyWork; {

@@ -192,7 +192,7 @@ type replicaProcess struct {
 }
 
 // startReplicas starts one replica for each list of arguments, all at once, and waits until all are ready. The
-// replicas run the given builds of bench in turn, or else this one.
+// replicas run the given builds of the lab in turn, or else this one.
 func startReplicas(
 	ctx context.Context, f *fixture.Fixture, args [][]string, programs ...string,
 ) ([]*replicaProcess, error) {
