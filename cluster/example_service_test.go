@@ -15,8 +15,8 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/cluster/drivers"
+	"rescind/cluster/membermetrics"
 	"rescind/follow/follower"
-	"rescind/httpapi/metrics"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -53,7 +53,8 @@ func Example_metrics() {
 	node, sessions, verifier, done := open(cluster.Config{})
 	defer done()
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(metrics.OfNode(node), tokenmetrics.OfVerifier(verifier), tokenmetrics.OfIssuer(sessions.Stats))
+	registry.MustRegister(membermetrics.Of(node))
+	registry.MustRegister(tokenmetrics.OfVerifier(verifier), tokenmetrics.OfIssuer(sessions.Stats))
 
 	token.Middleware(verifier)(nil).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil))
 	for _, family := range must(registry.Gather()) {

@@ -10,7 +10,7 @@ import (
 // belongs to the longest folder that it lies in. The folder "." is the root package alone.
 var layers = [][]string{
 	{"cmd", "bench"},
-	{"guard", "rescindtest", "httpapi"},
+	{"guard", "rescindtest"},
 	{"internal/wiring"},
 	{"internal/server"},
 	{"internal/logout", "cluster"},

@@ -47,7 +47,7 @@ func TestTextsNameSettings(t *testing.T) {
 		}
 	}
 	root := filepath.Join("..", "..", "..")
-	for _, dir := range []string{"cluster", "cmd", "gossip", "guard", "httpapi", "internal", "token"} {
+	for _, dir := range []string{"cluster", "cmd", "gossip", "guard", "internal", "token"} {
 		err := filepath.WalkDir(filepath.Join(root, dir), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
