@@ -39,6 +39,8 @@ type Member interface {
 	InMemory() bool
 }
 
+var _ Member = (*cluster.Node)(nil)
+
 // Endpoints holds the handlers for one version of the settings. Its fields must not change once it is in use.
 type Endpoints struct {
 	*revoke.Revoker
