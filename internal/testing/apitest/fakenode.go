@@ -2,6 +2,7 @@ package apitest
 
 import (
 	"context"
+	"io"
 	"iter"
 	"slices"
 	"sync"
@@ -9,6 +10,8 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/follow"
+	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/protocol/recordfmt"
 )
 
@@ -54,6 +57,8 @@ func (n *FakeNode) Explain(t rescind.Token) (out []rescind.Finding) {
 
 // FakeNode is a node in memory. Its checks reflect its revocations, and its exported fields inject failures.
 type FakeNode struct {
+	nodeapi.StandIn
+
 	Mu      sync.Mutex
 	Records map[rescind.Key]rescind.Record
 	calls   []Call
@@ -86,7 +91,7 @@ type Call struct {
 
 // NewFakeNode returns a ready node with two peers that acknowledge every revocation.
 func NewFakeNode() *FakeNode {
-	return &FakeNode{
+	n := &FakeNode{
 		Records: make(map[rescind.Key]rescind.Record),
 		Watches: make(map[*watch]bool),
 		Verdict: rescind.Valid,
@@ -97,6 +102,8 @@ func NewFakeNode() *FakeNode {
 			Cluster: "test", Name: "a", Ready: true, Staleness: cluster.Staleness{Known: true}, Max: 1000,
 		},
 	}
+	n.StandIn = nodeapi.StandInFor(n)
+	return n
 }
 
 func (n *FakeNode) Check(t rescind.Token) rescind.Verdict {
@@ -160,10 +167,7 @@ func (n *FakeNode) Revoke(ctx context.Context, rev rescind.Revocation, ack resci
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
-	rec := rescind.Record{
-		Digest: recordfmt.MakeDigest(rev.Scope, 0x0123456789abcdef, 0xfedcba9876543210), IssuedBefore: before,
-		ExpiresAt: expires,
-	}
+	rec := rescind.Record{Digest: n.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires}
 	receipt := rescind.Receipt{
 		Digest: rec.Digest, IssuedBefore: before.Time(), ExpiresAt: expires.Time(), Version: "1-1",
 		Acknowledged: n.Acks, Missing: n.Missing,
@@ -174,6 +178,11 @@ func (n *FakeNode) Revoke(ctx context.Context, rev rescind.Revocation, ack resci
 		return receipt, rescind.ErrUnconfirmed
 	}
 	return receipt, nil
+}
+
+// Digest returns the same digest for all keys of a scope.
+func (*FakeNode) Digest(key rescind.Key) rescind.Digest {
+	return recordfmt.MakeDigest(key.Scope, 0x0123456789abcdef, 0xfedcba9876543210)
 }
 
 func (n *FakeNode) keep(ctx context.Context, rev rescind.Revocation, ack rescind.Ack, rec rescind.Record) {
@@ -187,7 +196,16 @@ func (n *FakeNode) keep(ctx context.Context, rev rescind.Revocation, ack rescind
 
 func (n *FakeNode) Status() cluster.Status { return n.State }
 
-// FreshWithin and WaitFor implement nodeapi.Fresh. The node holds version "1-1", and its staleness comes from its
+// Suspensions returns 0, because the fake takes no suspensions.
+func (*FakeNode) Suspensions() int { return 0 }
+
+// Backup writes nothing.
+func (*FakeNode) Backup(context.Context, io.Writer) (records int, err error) { return 0, nil }
+
+// Feed returns no feed, as a node does that accepts no followers.
+func (*FakeNode) Feed() (feed *follow.Feed, tokens []string) { return nil, nil }
+
+// FreshWithin and WaitFor implement nodeapi.Own. The node holds version "1-1", and its staleness comes from its
 // status.
 func (n *FakeNode) FreshWithin(max time.Duration) bool {
 	return n.State.Staleness.Known && n.State.Staleness.Bound <= max
