@@ -25,6 +25,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/server/feed"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
@@ -34,10 +35,13 @@ import (
 // anyNode is a member or a follower.
 type anyNode interface {
 	token.Checker
-	nodeapi.Clock
+	nodeapi.Own
 	token.AliveWatcher
 	token.Consumer
 	token.Revoker
+	feed.Node
+	Suspensions() int
+	Backup(context.Context, io.Writer) (records int, err error)
 }
 
 // streamHost serves every kind of stream from one node and one verifier.
