@@ -214,7 +214,8 @@ func (tr *trial) command(stdin string, args ...string) answer {
 	args = append(args, "--addr", tr.entry.url(), "--admin-token-file", tr.file("admin.token"))
 
 	root := &cobra.Command{Use: "rescind"}
-	root.AddCommand(client.RevokeCommand(), client.SuspendCommand(), client.ReinstateCommand(), client.RestoreCommand())
+	root.AddCommand(client.CheckCommand(), client.RevokeCommand(), client.SuspendCommand(), client.ReinstateCommand(),
+		client.RestoreCommand())
 	root.SetArgs(args)
 	root.SetIn(strings.NewReader(stdin))
 	root.SetOut(&out)

@@ -18,6 +18,7 @@ import (
 // Program is a list of commands.
 type Program struct {
 	Name     string // the program's directory in the repository
+	Start    string // the command line that runs the program from the top of the repository
 	Commands []Command
 	Epilogue string // This text follows the list of commands.
 }
@@ -61,7 +62,7 @@ func (p Program) Run(ctx context.Context, args []string) error {
 }
 
 func (p Program) usage() {
-	fmt.Fprintf(os.Stderr, "usage: go run ./%s COMMAND [flags]; COMMAND -h shows the flags\n\n", p.Name)
+	fmt.Fprintf(os.Stderr, "usage: %s COMMAND [flags]; COMMAND -h shows the flags\n\n", p.Start)
 	for _, c := range p.Commands {
 		if c.About != "" {
 			fmt.Fprintf(os.Stderr, "  %-12s %s\n", c.Name, c.About)

@@ -82,7 +82,7 @@ func loadRuns(root fs.FS) (savedRuns, error) {
 			return nil, fmt.Errorf("%s was measured on a busy machine; repeat the run on a quiet one", file)
 		}
 		if run.Blocks != nil {
-			return nil, fmt.Errorf("%s is the raw file of a run; save it with 'go run ./bench/lab publish'", file)
+			return nil, fmt.Errorf("%s is the raw file of a run; save it with bench/figures.sh", file)
 		}
 		runs = append(runs, run)
 	}

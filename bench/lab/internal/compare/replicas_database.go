@@ -14,19 +14,16 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/internal/testing/proc"
-	"rescind/internal/testing/sqltest"
 )
 
 const (
 	databaseKey         = "database" // This value of --systems selects the trials.
-	mariaDBKey          = "mariadb"  // This one is a system like those in memory, and has none of these trials.
-	usualDatabaseTrials = "next,logout,burst,idle,start,refresh"
+	usualDatabaseTrials = "next,idle,start"
 	allDatabaseTrials   = usualDatabaseTrials + "," + largeTrial
 	databasePrefix      = "replicas.database."
 
-	burstReplicas, idleReplicas = 20, 50
-	burstFactor                 = 10   // A burst has this many times --rate.
-	smallLog                    = 1000 // records
+	idleReplicas = 50
+	smallLog     = 1000 // records
 )
 
 // These queries read the counters of PostgreSQL. Each statement of a replica is a transaction.
@@ -49,31 +46,6 @@ func (b *replicasBench) onPostgres(list string, gossip bool) startSystem {
 	}
 }
 
-// onMariaDB returns the start of replicas of Rescind that gossip, and share a new database.
-func onMariaDB(r *report.Result) startSystem {
-	return func(_ context.Context, f *fixture.Fixture, _ int) (*deployment, error) {
-		server, err := sqltest.Start(sqltest.MariaDB)
-		if err != nil {
-			return nil, err
-		}
-		f.Defer(server.Stop)
-		db, err := server.NewDatabase()
-		if err != nil {
-			return nil, err
-		}
-		version, err := db.Admin(dialects[server.Kind].version)
-		if err != nil {
-			return nil, err
-		}
-		r.Uses(mariaDBOrMySQL(), version)
-
-		shared := sharedVariables(db.DSN())
-		d := &deployment{f: f, servers: []*fixture.Service{{Process: server.Process()}}}
-		d.nextArgs = func() ([]string, error) { return databaseArgs(f, rescindList, shared, server.Addr, true) }
-		return d, nil
-	}
-}
-
 // databaseArgs returns the arguments of one more replica, in which the server's distant address replaces its own.
 func databaseArgs(f *fixture.Fixture, list string, shared []string, server string, gossip bool) ([]string, error) {
 	environ, err1 := replicaVariables(shared, gossip)
@@ -93,16 +65,11 @@ func databaseArgs(f *fixture.Fixture, list string, shared []string, server strin
 // an interrupted run keeps what it has measured.
 func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Steps) {
 	ours := replicaSystem{key: "sql", name: "Rescind, PostgreSQL", start: b.onPostgres(rescindList, true), meetsLate: true}
-	withoutGossip := replicaSystem{
-		key: "sql_off", name: "the same with gossip.off",
-		start: b.onPostgres(rescindList, false), clients: clientsWithoutGossip,
-	}
 	light := replicaSystem{
 		key: "sqlguard", name: "the same with sqlguard",
 		start: b.onPostgres(sqlguardList, false), clients: clientsWithoutGossip,
 	}
 	table := replicaSystem{key: "blacklist", name: "blacklist table", start: b.onPostgres(tableList, false)}
-	atMost := func(n int) int { return min(n, slices.Max(b.sizes)) }
 	for _, trial := range b.databaseTrials {
 		if trial == largeTrial { // Its processes have steps of their own.
 			continue
@@ -116,103 +83,35 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 				return b.network.With(func(f *fixture.Fixture) error { return run(f, databasePrefix+trial+"."+key+".") })
 			})
 		}
-		addLogouts := func(replicas, rate int, d time.Duration, systems ...replicaSystem) {
-			grid.Title = fmt.Sprintf("%d logouts a second over %d replicas", rate, replicas)
-			grid.Columns = []report.Label{
-				{"p50 ms", "p50_ms"}, {"slowest", "slowest_ms"}, {"logouts", "calls"}, {"failed", "failed"}, {"lost", "lost"},
-			}
-			grid.Caption = fmt.Sprintf("A logout fails if it has no answer %v after it was due.", delayTimeout)
-			for _, s := range systems {
-				add(s.name, s.key, func(f *fixture.Fixture, prefix string) error {
-					return b.measureLogouts(ctx, f, prefix, s, replicas, rate, d)
-				})
-			}
-		}
 		switch trial {
 		case "next":
 			grid = b.nextGrid(grid.Prefix)
-			for _, s := range []replicaSystem{ours, withoutGossip, light, table} {
+			for _, s := range []replicaSystem{ours, light, table} {
 				add(s.name, s.key, func(f *fixture.Fixture, prefix string) error { return b.measureNext(ctx, f, prefix, s) })
 			}
-		case "logout":
-			systems := []replicaSystem{ours, table}
-			for range b.rounds {
-				addLogouts(atMost(appReplicas), b.rate, b.duration, systems...)
-				systems = append(systems[1:], systems[0])
-			}
-		case "burst":
-			addLogouts(atMost(burstReplicas), burstFactor*b.rate, 2*b.duration, ours, withoutGossip, table)
 		case "idle":
-			grid.Title = fmt.Sprintf("%d idle replicas with PostgreSQL", atMost(idleReplicas))
+			replicas := min(idleReplicas, slices.Max(b.sizes))
+			grid.Title = fmt.Sprintf("%d idle replicas with PostgreSQL", replicas)
 			grid.Columns = []report.Label{
 				{"statements a second, each", "statements_per_second"}, {"database, % of a core", "database_percent_cpu"},
 				{"a replica, % of a core", "replica_percent_cpu"}, {"rows of the log", "rows"},
 			}
-			for _, records := range slices.Compact([]int{min(smallLog, b.stored[0]), b.stored[0]}) {
+			for _, records := range b.stored {
 				add(fmt.Sprint(records, " records"), fmt.Sprint(records), func(f *fixture.Fixture, prefix string) error {
-					return b.measureIdle(ctx, f, prefix, ours, atMost(idleReplicas), records)
+					return b.measureIdle(ctx, f, prefix, ours, replicas, records)
 				})
 			}
 		case "start":
 			grid.Title = "From the start of a process until it is ready, with PostgreSQL"
-			grid.Columns = []report.Label{{"s", "s"}, {"times the smallest list", "ratio.smallest"}}
+			grid.Columns = []report.Label{{"s", "s"}}
 			for _, records := range b.stored {
 				add(fmt.Sprint(records, " records"), fmt.Sprint(records), func(f *fixture.Fixture, prefix string) error {
 					return b.measureStart(ctx, f, prefix, ours, records)
 				})
 			}
-		case "refresh":
-			grid.Title = fmt.Sprintf("The tables at rest, after %d refreshes of %d sessions", b.refreshes, refreshSessions)
-			grid.Columns = []report.Label{{"MB", "mb"}, {"times the list", "ratio.list"}}
-			grid.Rows = []report.Label{
-				{"the list", "list"}, {"rows", "rows"}, {"files after VACUUM", "files"}, {"after VACUUM FULL", "rewritten"},
-			}
-			add("blacklist table, with a row for each refresh", "blacklist", func(f *fixture.Fixture, _ string) error {
-				return b.measureRefreshes(ctx, f)
-			})
 		}
 		steps.Add(trial+": the table", func() error { b.showGrid(grid); return nil })
 	}
-}
-
-// measureLogouts records one round of the time until logouts return. An acknowledged logout is lost if a replica of
-// Rescind goes on accepting its token.
-func (b *replicasBench) measureLogouts(
-	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, replicas, rate int, window time.Duration,
-) error {
-	d, err := s.deploy(ctx, f, replicas)
-	if err != nil {
-		return err
-	}
-	measure.Sleep(ctx, b.idle)
-	if _, err := b.logOut(ctx, d.replicas, b.duration/3); err != nil { // the warm-up
-		return err
-	}
-	calls, err := b.logOutAt(ctx, d.replicas, rate, window)
-	if err != nil {
-		return err
-	}
-	var acknowledged []string
-	for _, call := range calls {
-		if call.err == nil {
-			acknowledged = append(acknowledged, call.id)
-		}
-	}
-	times := delaysOf(calls, nil, delayTimeout)
-	b.r.Sample(prefix+"p50_ms", report.Median(times.acknowledged))
-	b.r.Sample(prefix+"slowest_ms", slices.Max(times.acknowledged))
-	b.r.Figures[prefix+"calls"] += float64(len(calls))
-	b.r.Figures[prefix+"failed"] += float64(times.lateOrFailed)
-	if s.key == "blacklist" {
-		return nil
-	}
-	accepted := make([]int, replicas)
-	err = eachReplica(ctx, d.replicas, func(i int, p *replicaProcess) error {
-		return p.call("Accepted", acknowledged, &accepted[i])
-	})
-	b.r.Figures[prefix+"lost"] += float64(slices.Max(accepted))
-	b.r.Figures[lostFigure] += float64(slices.Max(accepted))
-	return err
 }
 
 // measureIdle records what idle replicas cost. The database counts their statements, as each is a transaction.
@@ -270,7 +169,6 @@ func (b *replicasBench) measureStart(
 		d.replicas[round].stop()
 		b.r.Sample(prefix+"s", took.Seconds())
 	}
-	b.r.Ratio(prefix+"ratio.smallest", prefix+"s", fmt.Sprint(databasePrefix, "start.", b.stored[0], ".s"))
 	return nil
 }
 

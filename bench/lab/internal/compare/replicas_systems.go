@@ -89,10 +89,6 @@ func replicaSystems(r *report.Result) []replicaSystem {
 		{key: "nats", name: "Rescind, NATS", setup: memory + "one NATS server relays", start: inMemory(false, true)},
 		{key: "both", name: "Rescind, both", setup: memory + "gossip and NATS both run", start: inMemory(true, true)},
 		{
-			key: mariaDBKey, name: "Rescind, " + mariaDBOrMySQL(), start: onMariaDB(r), meetsLate: true,
-			setup: "the replicas gossip, and keep their list in one server that syncs its writes",
-		},
-		{
 			key: "redis", name: "Redis", isRedis: true, start: onRedis(r, redisList),
 			setup: "one redis-server without persistence or TLS; a logout is SET and PUBLISH in one round trip; each " +
 				"replica has a go-redis client with default settings, and a subscriber that fills a map",

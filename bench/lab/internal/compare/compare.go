@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/bench/internal/check"
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
+	"rescind/bench/lab/internal/check"
 	"rescind/internal/testing/proc"
 )
 
@@ -41,7 +41,6 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs.DurationVar(&s.window, "window", time.Second,
 		"a token counts as leaked if it is accepted this long after its logout")
 	fs.StringVar(&s.program, "node-program", "", fixture.ProgramUsage)
-	databaseOnly := fs.Bool("database-only", false, "measure only the checks of a replica with PostgreSQL")
 	r.Quick(fs, "5 short rounds, within a minute", func() {
 		s.rounds = 5
 		s.slice = 60 * time.Millisecond
@@ -61,14 +60,11 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 		return errors.New("use --users from 1 to 10,000,000")
 	}
 	c := &comparison{settings: s, r: r}
-	if *databaseOnly {
-		return c.measureDatabase(ctx)
-	}
 	curve := check.ActiveCurve{Tokens: s.active, Rounds: s.rounds, Revoked: s.revoked}
 	if err := curve.Run(ctx, r); err != nil {
 		return err
 	}
-	return c.run(ctx, c.measureMiddleware, c.measureDatabase, c.startRescind, c.startRedis, c.startPostgres,
+	return c.run(ctx, c.measureMiddleware, c.startRescind, c.startRedis, c.startPostgres,
 		c.measure, c.measureLeaks, c.show)
 }
 

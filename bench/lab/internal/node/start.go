@@ -29,7 +29,7 @@ type startBench struct {
 // start.
 func RunStart(ctx context.Context, args []string, result *report.Result) error {
 	fs := flag.NewFlagSet("start", flag.ContinueOnError)
-	r, sizes := &startBench{Result: result}, report.Numbers{1_000_000, 10_000_000}
+	r, sizes := &startBench{Result: result}, report.Numbers{1_000_000}
 	fs.Var(&sizes, "records", "`numbers` of live revocations, separated by commas")
 	fs.IntVar(&r.rounds, "rounds", 9, "rounds; the tables show the median of each figure")
 	dir := fs.String("dir", os.TempDir(), "directory on the disk to measure")

@@ -43,26 +43,22 @@ var nextColumns = []report.Label{
 	{"further checks", "checks"}, {"waited for a lease", "waits"},
 }
 
-func (b *servicesBench) compareNextRequests(ctx context.Context) error {
+func (b *servicesBench) measureLoads(ctx context.Context) error {
 	grid := report.Grid{
 		Title:   "Requests to other services, right after a logout's 200",
-		Prefix:  "services.*.",
+		Prefix:  "services.rescind.*.",
 		Columns: nextColumns,
 		Caption: fmt.Sprintf("%d login replicas take %d logouts a second, unless the row says otherwise. After each, "+
 			"the user asks %d other processes at once. A busy service also serves %d clients with %v of work for each "+
-			"request. Rescind's login replicas have PostgreSQL and gossip. One more follower, in the benchmark's "+
-			"process, makes the further checks. Redis syncs "+
-			"every second unless the row says otherwise, and NATS is one server with its defaults.",
+			"request. The login replicas have PostgreSQL and gossip. One more follower, in the benchmark's process, "+
+			"makes the further checks.",
 			loginReplicas, b.rate/2, serviceReplicas, busyClients, busyWork),
 	}
 
 	var steps report.Steps
 	for _, load := range b.loads() {
-		for _, s := range b.systems {
-			name := s.name + ", " + load.name
-			grid.Row(name, s.key+"."+load.key)
-			steps.Add(name, func() error { return b.measureNext(ctx, s, load) })
-		}
+		grid.Row(load.name, load.key)
+		steps.Add(load.name, func() error { return b.measureNext(ctx, b.system, load) })
 	}
 	measure.Sleep(ctx, settleFor)
 	err := steps.Run(ctx)
@@ -72,7 +68,7 @@ func (b *servicesBench) compareNextRequests(ctx context.Context) error {
 
 func (b *servicesBench) measureNext(ctx context.Context, s *serviceSystem, load serviceLoad) (err error) {
 	c := b.client
-	prefix := "services." + s.key + "." + load.key + "."
+	prefix := "services.rescind." + load.key + "."
 	logouts := (b.requests + serviceReplicas - 1) / serviceReplicas
 	c.addrs = s.services
 	if load.isBusy {

@@ -22,10 +22,7 @@ type consumeBench struct {
 }
 
 // gaps are the times between the two uses of one token.
-var gaps = []time.Duration{
-	0, 100 * time.Microsecond, 250 * time.Microsecond, 500 * time.Microsecond,
-	time.Millisecond, 2 * time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond,
-}
+var gaps = []time.Duration{0, time.Millisecond}
 
 // doubleResult counts the double uses at one gap.
 type doubleResult struct {

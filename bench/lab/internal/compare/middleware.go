@@ -6,10 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
-	"slices"
 	"strings"
 	"time"
 
@@ -29,39 +29,26 @@ func (c *comparison) measureMiddleware(ctx context.Context) error {
 			{"Rescind", "rescind.ns"}, {"golang-jwt alone", "golang_jwt.ns"}, {"with a Redis look-up", "redis.ns"},
 			{"with client-side caching", "redis_cached.ns"}, {"times as fast as golang-jwt", "ratio.golang_jwt"},
 		},
-		Caption: "Rescind is auto.Open, Protect and ClaimsFrom. Each cache has seen all users. Visits are a model: " +
-			fmt.Sprintf("%d users at a time send %d requests each on average. ", visitors, requestsPerVisit) +
+		Caption: "Rescind is auto.Open, Protect and ClaimsFrom. Each cache has seen all users. " +
 			"The handlers are called directly, one request at a time. Each time is a mean.",
 	}
 	for _, alg := range []string{"HS256", "ES256"} {
 		for _, users := range c.users {
 			prefix := fmt.Sprintf("compare.middleware.%s.%d.", strings.ToLower(alg), users)
-			rows := []trafficRow{{name: "at random", prefix: prefix, start: atRandom}}
-			if users == slices.Max(c.users) {
-				rows = append(rows, trafficRow{name: "in visits", prefix: prefix + "visits.", start: inVisits})
-			}
-			err := fixture.With("", func(f *fixture.Fixture) error { return c.timeApps(ctx, f, alg, users, rows) })
+			err := fixture.With("", func(f *fixture.Fixture) error { return c.timeApps(ctx, f, alg, users, prefix) })
 			if err != nil {
 				return err
 			}
-			for _, row := range rows {
-				c.r.Ratio(row.prefix+"ratio.golang_jwt", row.prefix+"golang_jwt.ns", row.prefix+"rescind.ns")
-				grid.Row(fmt.Sprintf("%s, %d users %s", alg, users, row.name), row.prefix)
-			}
+			c.r.Ratio(prefix+"ratio.golang_jwt", prefix+"golang_jwt.ns", prefix+"rescind.ns")
+			grid.Row(fmt.Sprintf("%s, %d users at random", alg, users), prefix)
 		}
 	}
 	c.r.Grid(grid)
 	return nil
 }
 
-// trafficRow is a row of the table.
-type trafficRow struct {
-	name, prefix string
-	start        func(tokens []string) traffic
-}
-
-// timeApps records the rows of one algorithm and one number of users.
-func (c *comparison) timeApps(ctx context.Context, f *fixture.Fixture, alg string, users int, rows []trafficRow) error {
+// timeApps records the row of one algorithm and one number of users.
+func (c *comparison) timeApps(ctx context.Context, f *fixture.Fixture, alg string, users int, prefix string) error {
 	signer, err := fixture.NewSigner(alg)
 	if err != nil {
 		return err
@@ -91,10 +78,7 @@ func (c *comparison) timeApps(ctx context.Context, f *fixture.Fixture, alg strin
 	}
 	var steps report.Steps
 	add := func(key string, a app) {
-		for _, row := range rows {
-			next := row.start(tokens[:users])
-			steps.Add(row.prefix+key, func() error { return c.sampleApp(row.prefix+key+".ns", a, next) })
-		}
+		steps.Add(prefix+key, func() error { return c.sampleApp(prefix+key+".ns", a, tokens[:users]) })
 	}
 	add("rescind", ours)
 	for key, list := range lists {
@@ -127,13 +111,13 @@ func warmDenylists(ctx context.Context, f *fixture.Fixture, users int) (map[stri
 }
 
 // sampleApp records one round of the mean time of a request.
-func (c *comparison) sampleApp(figure string, a app, next traffic) error {
+func (c *comparison) sampleApp(figure string, a app, tokens []string) error {
 	const atOnce = 200
 	runtime.GC() // Otherwise one application would pay for another's garbage.
 	var total time.Duration
 	requests := 0
 	for ; total < c.slice; requests += atOnce {
-		took, err := timeTraffic(a.hello, next, atOnce)
+		took, err := timeRequests(a.hello, tokens, atOnce)
 		if err != nil {
 			return err
 		}
@@ -145,14 +129,9 @@ func (c *comparison) sampleApp(figure string, a app, next traffic) error {
 
 // timeRequests calls handler with n random tokens, each of which must get 200.
 func timeRequests(handler http.HandlerFunc, tokens []string, n int) (time.Duration, error) {
-	return timeTraffic(handler, atRandom(tokens), n)
-}
-
-// timeTraffic calls handler with the next n tokens, each of which must get 200.
-func timeTraffic(handler http.HandlerFunc, next traffic, n int) (time.Duration, error) {
 	headers := make([]string, n)
 	for i := range headers {
-		headers[i] = "Bearer " + next()
+		headers[i] = "Bearer " + tokens[rand.IntN(len(tokens))] // #nosec G404 -- it only spreads the load
 	}
 	w, r := &statusWriter{status: http.StatusOK}, httptest.NewRequest(http.MethodPost, "/", nil)
 	began := time.Now()

@@ -9,7 +9,7 @@ import (
 )
 
 func TestTheOverlayOpensTheGuardWithAuto(t *testing.T) {
-	source := filepath.Join("..", "..", "..", sizeSources, "guarded", "main.go")
+	source := filepath.Join("../../../..", sizeSources, "guarded", "main.go")
 	file, err := overlayWith("auto", source, t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -21,11 +21,7 @@ type filterBench struct {
 	missed int           // revoked identifiers that were not found, in all measurements
 }
 
-const (
-	million    = 1_000_000
-	hugeSize   = 100 * million
-	hugeMemory = 8 << 30 // hugeSize is left out unless this many bytes are free.
-)
+const million = 1_000_000
 
 // RunCheck measures the time of a look-up and the heap of the revocation set, by its size.
 func RunCheck(ctx context.Context, args []string, result *report.Result) error {
@@ -68,12 +64,6 @@ func (r *filterBench) steps() (steps report.Steps) {
 		return steps
 	}
 	add(10*million, ourSet)
-	if free := report.ProcBytes("meminfo", "MemAvailable"); free < hugeMemory {
-		r.Notef("A set of %d M was left out: it needs %d GiB, and %.1f are free.",
-			hugeSize/million, hugeMemory>>30, free/(1<<30))
-		return steps
-	}
-	add(hugeSize, ourSet)
 	return steps
 }
 

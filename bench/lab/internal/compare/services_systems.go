@@ -1,16 +1,12 @@
 package compare
 
-// This file starts the systems of lab services.
+// This file starts the replicas of lab services.
 
 import (
 	"context"
 	"encoding/hex"
-	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/nats-io/nats-server/v2/server"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
 	"rescind/bench/internal/fixture"
@@ -25,26 +21,21 @@ import (
 const (
 	loginReplicas   = 2
 	serviceReplicas = 5
-
-	syncedRedisKey = "redis_sync"
 )
 
 // serviceSystem is a running system. Each of its replicas is a process.
 type serviceSystem struct {
-	key, name        string
 	logins, services []string // These are the replicas' addresses for HTTP.
 
-	// With Rescind, one more follower runs in the benchmark's process.
+	// One more follower runs in the benchmark's process.
 	isRevoked func(ctx context.Context, session string) (bool, error)
 	waits     func() uint64 // The function is nil unless checks can wait for a lease.
-	ban       func(ctx context.Context, user string) error
 
 	crowd []*follower.Node // These followers also run in the benchmark's process.
 }
 
-// loginService is what further nodes need to join or follow the login replicas.
+// loginService is what further nodes need to follow the login replicas.
 type loginService struct {
-	db      *database
 	parents []string
 	key     string
 }
@@ -52,9 +43,6 @@ type loginService struct {
 func (l loginService) followerVariables() []string {
 	return []string{"RESCIND_CLUSTER_FOLLOW=" + strings.Join(l.parents, ","), "RESCIND_FOLLOW_KEY=" + l.key}
 }
-
-// startServices starts a system, which stops with f.
-type startServices func(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error)
 
 // startApps starts n replicas of the application, and returns their addresses. list returns the kind of list and its
 // arguments for each.
@@ -124,9 +112,9 @@ func (b *servicesBench) startFollowers(ctx context.Context, f *fixture.Fixture) 
 		return nil, err
 	}
 
-	b.login = loginService{db: db, parents: parents, key: key}
+	b.login = loginService{parents: parents, key: key}
 
-	s := &serviceSystem{key: rescindKey, name: "Rescind"}
+	s := &serviceSystem{}
 	if s.logins, err = b.startLogins(ctx, f, db, parents); err != nil {
 		return nil, err
 	}
@@ -157,67 +145,3 @@ func (b *servicesBench) addLocalFollower(ctx context.Context, f *fixture.Fixture
 func tokenOfSession(session string) rescind.Token {
 	return rescind.Token{Issuer: guard.DefaultIssuer, Subject: "user", Session: session}
 }
-
-func (b *servicesBench) startLookUps(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error) {
-	s := &serviceSystem{key: "redis", name: "Redis look-up"}
-	return s, b.startWithRedis(ctx, f, s, redisConfig)
-}
-
-// startSyncedLookUps starts a Redis that syncs each write to its disk, as PostgreSQL does.
-func (b *servicesBench) startSyncedLookUps(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error) {
-	s := &serviceSystem{key: syncedRedisKey, name: "Redis that syncs each write"}
-	config := []string{"--appendonly", "yes", "--appendfsync", "always", "--appenddirname", "synced", "--save", ""}
-	return s, b.startWithRedis(ctx, f, s, config)
-}
-
-func (b *servicesBench) startWithRedis(
-	ctx context.Context, f *fixture.Fixture, s *serviceSystem, config []string,
-) error {
-	redis, err := newRedisWith(ctx, f, config)
-	if err != nil {
-		return err
-	}
-	client := newRedisClient(f, redis.Addr)
-	noteRedisVersion(ctx, b.r, client)
-
-	s.ban = redisKeys{client: client}.revoke
-	return b.startAlike(ctx, f, s, lookUpList, redis.Addr)
-}
-
-func (b *servicesBench) startWatchers(ctx context.Context, f *fixture.Fixture) (*serviceSystem, error) {
-	url, err := f.NATS(&server.Options{JetStream: true, StoreDir: f.Dir})
-	if err != nil {
-		return nil, err
-	}
-	addrs := []string{strings.TrimPrefix(url, "nats://")}
-	_, admin, err := connectToJetStream(f, addrs)
-	if err != nil {
-		return nil, err
-	}
-	_, err = admin.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: logoutBucket, TTL: fixture.TokenLifetime})
-	if err != nil {
-		return nil, fmt.Errorf("create the bucket: %w", err)
-	}
-
-	s := &serviceSystem{key: "nats", name: "NATS KV watch"}
-	return s, b.startAlike(ctx, f, s, watchedList, addrs[0])
-}
-
-// startAlike starts the replicas of a system whose login service has the same list as the other services.
-func (b *servicesBench) startAlike(
-	ctx context.Context, f *fixture.Fixture, s *serviceSystem, list ...string,
-) error {
-	addrs, err := b.startApps(ctx, f, loginReplicas+serviceReplicas, func(int) []string { return list })
-	if err != nil {
-		return err
-	}
-	s.logins = addrs[:loginReplicas]
-	s.services = addrs[loginReplicas:]
-	return nil
-}
-
-func (n *bucketWatcher) revoked(_ context.Context, id string) (bool, error) {
-	return n.refuses(id), nil
-}
-
-func (n *bucketWatcher) revoke(ctx context.Context, id string) error { return n.logout(ctx, id) }

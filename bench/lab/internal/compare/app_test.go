@@ -86,10 +86,8 @@ func TestMiddlewareIsTimedForBothAlgorithms(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, alg := range []string{"hs256", "es256"} {
-		for _, row := range []string{".3", ".3.visits"} {
-			if name := "compare.middleware." + alg + row + ".ratio.golang_jwt"; c.r.Figures[name] <= 0 {
-				t.Errorf("%s is missing from %v", name, c.r.Figures)
-			}
+		if name := "compare.middleware." + alg + ".3.ratio.golang_jwt"; c.r.Figures[name] <= 0 {
+			t.Errorf("%s is missing from %v", name, c.r.Figures)
 		}
 	}
 }

@@ -47,10 +47,7 @@ func RunVerify(ctx context.Context, args []string, r *report.Result) error {
 		return errors.New("use at least 1 round, 1 token and 1 repeat")
 	}
 	r.Title = "Verifying a token"
-	if err := s.verifiers(ctx, r); err != nil {
-		return err
-	}
-	return fixture.With("", func(f *fixture.Fixture) error { return s.servers(ctx, f, r) })
+	return s.verifiers(ctx, r)
 }
 
 func (s verifyBench) verifiers(ctx context.Context, r *report.Result) error {
