@@ -25,5 +25,19 @@ func (a *signedToken) addSuccessorSession(raw string) {
 		a.names = &nameSet{issuers: a.issuer.issuerNames, ids: append(make([]name, 0, 2), name{Token: a.Token})}
 	}
 	sum := sha256.Sum256([]byte(raw))
-	a.names.add(&a.names.ids, "successor", rescind.Token{Session: hex.EncodeToString(sum[:])})
+	a.names.successor = hex.EncodeToString(sum[:])
+	a.names.add(&a.names.ids, successorLabel, rescind.Token{Session: a.names.successor})
+}
+
+// successorLabel is the label of the successor's session under the entry's own issuer name.
+const successorLabel = "successor"
+
+// firstLookup returns v.Token, with the successor's session if the token has no session. A lookup matches if any of
+// its claims does, so a check then needs no second lookup for that name.
+func (v *Verified) firstLookup() rescind.Token {
+	t := v.Token
+	if t.Session == "" && v.names != nil {
+		t.Session = v.names.successor
+	}
+	return t
 }
