@@ -64,8 +64,10 @@ func (s Schemes) TokenOf(values []string) (string, error) {
 // cutScheme splits a header's value after its first word. A tab ends that word too. Some backends split there, so such
 // a header must not count as one without a token.
 func cutScheme(value string) (scheme, rest string) {
-	if i := strings.IndexAny(value, " \t"); i >= 0 {
-		return value[:i], strings.Trim(value[i:], " ")
+	for i := range len(value) { // strings.IndexAny takes longer to prepare than this loop takes to pass a scheme.
+		if value[i] == ' ' || value[i] == '\t' {
+			return value[:i], strings.Trim(value[i:], " ")
+		}
 	}
 	return value, ""
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/secret"
 	"rescind/internal/protocol/nodeapi"
 )
 
@@ -33,23 +34,32 @@ func (m *middleware) serveAdmitted(w http.ResponseWriter, r *http.Request, v *Ve
 		defer stop()
 		ending := &tokenContext{Context: watched}
 		defer m.endResponse(w, r, ending)
-		ctx = ending
+		ctx = NewContext(ending, v)
 	case m.outlives:
 		exempt(ctx)
+		ctx = NewContext(ctx, v)
 	case mayStream && m.verifier.config.Checker != nil:
-		ending := &logoutContext{Context: ctx, token: v}
+		ending := &logoutContext{Context: ctx, val: v}
 		defer ending.leave()
 		defer m.endResponse(w, r, ending)
 		ctx = ending
+	default:
+		ctx = NewContext(ctx, v)
 	}
-	next.ServeHTTP(w, r.WithContext(NewContext(ctx, v)))
+	next.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// logoutContext ends with its parent, or when its token is logged out or its node refuses checks. It does nothing until
-// the first call of Done or Err, so a handler that never waits pays only for this value.
+// logoutContext holds a token as the result of NewContext does. It ends with its parent, or when its token is logged out
+// or its node refuses checks. It does nothing until the first call of Done or Err, so it costs a handler that never waits
+// no further allocation.
 type logoutContext struct {
-	context.Context // the parent; Fiber's adaptor finds the parent's values by this field's name
-	token           *Verified
+	secret.Named[logoutContext]
+
+	// Fiber's adaptor copies a context's values by reflection. It finds the parent and the token by the names of these
+	// three fields, which are those of package context.
+	context.Context
+	key contextKey
+	val *Verified
 
 	watch    atomic.Pointer[logoutWatch] // This is set once, by watched.
 	isExempt atomic.Bool                 // A route further in has the option OutliveLogout.
@@ -72,7 +82,10 @@ func (c *logoutContext) Done() <-chan struct{} { return c.watched().ctx.Done() }
 func (c *logoutContext) Err() error            { return c.watched().ctx.Err() }
 
 func (c *logoutContext) Value(key any) any {
-	if key == (logoutContextKey{}) || key == (nodeapi.RevocationObserverKey{}) {
+	switch key.(type) {
+	case contextKey:
+		return c.val
+	case logoutContextKey, nodeapi.RevocationObserverKey:
 		return c
 	}
 	if w := c.watch.Load(); w != nil {
@@ -103,7 +116,7 @@ func (c *logoutContext) watched() *logoutWatch {
 		return c.watch.Load()
 	}
 
-	age := max(0, c.token.verifier.config.Now().Sub(c.token.at))
+	age := max(0, c.val.verifier.config.Now().Sub(c.val.at))
 	if age >= logoutGrace {
 		c.watchToken(w)
 		return w
@@ -123,8 +136,8 @@ func (c *logoutContext) watchToken(w *logoutWatch) {
 			w.cancel(cause)
 		}
 	}
-	watcher := c.token.verifier.node.Watcher()
-	context.AfterFunc(w.watching, c.token.openStreams(watcher, end, watchList))
+	watcher := c.val.verifier.node.Watcher()
+	context.AfterFunc(w.watching, c.val.openStreams(watcher, end, watchList))
 }
 
 // leave runs when the middleware returns. It does not end c, because some routers call their handler only afterwards.
