@@ -37,7 +37,7 @@ type PeersChecker interface {
 // refuseByTime checks again a token that failed a time check, because the clock may have jumped. The rejection
 // holds only if the clock is trusted both before and after it is read again. A revoked token is rejected in any
 // case.
-func (v *Verifier) refuseByTime(a *signedToken, r verifyOptions) (now time.Time, err error) {
+func (v *Verifier) refuseByTime(a *signedToken, r *verifyOptions) (now time.Time, err error) {
 	trustedBefore := v.node.KnowsTime()
 	now = v.config.Now()
 	err = v.validateClaims(a, r, rescind.MillisOf(now))

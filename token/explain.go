@@ -191,7 +191,7 @@ func (rep Reporter) findings(t *Verified) []Finding {
 	// A backdated token looks about usualBackdating old when it is new, so a younger token cannot be backdated.
 	ifBackdated := t.Token.IssuedAt.Add(usualBackdating)
 	mayBeBackdated := t.issuer.IssuedAtOffset == 0 && t.issuer.Keys == nil &&
-		ifBackdated <= rep.v.latestIssue(rescind.MillisOf(t.at), verifyOptions{})
+		ifBackdated <= rep.v.latestIssue(rescind.MillisOf(t.at), &verifyOptions{})
 	for i := range found {
 		f := &found[i]
 		f.sameSecond = f.Covers && t.Token.IssuedAt%1000 == 0 && f.Record.IssuedBefore/1000 == t.Token.IssuedAt/1000

@@ -53,17 +53,20 @@ type Holder struct {
 	Elsewhere bool
 }
 
-// holderOf returns the Holder for r. It allocates the URL only if r has a proof to compare it with.
+// holderOf returns the Holder for r. It looks for a proof only with the scheme DPoP, without which none counts.
 func holderOf(r *http.Request) Holder {
-	h := Holder{Proofs: r.Header["Dpop"], Method: r.Method, Certificate: peerCertificate(r.TLS)}
+	h := Holder{Method: r.Method, Certificate: peerCertificate(r.TLS)}
 	if values := r.Header["Authorization"]; len(values) > 0 {
 		h.Scheme, _, _ = strings.Cut(values[0], " ")
 	}
-	if len(h.Proofs) > 0 {
+	if h.isDPoP() {
+		h.Proofs = r.Header["Dpop"]
 		h.URL = targetOf(r)
 	}
 	return h
 }
+
+func (h *Holder) isDPoP() bool { return strings.EqualFold(h.Scheme, "DPoP") }
 
 func targetOf(r *http.Request) *url.URL {
 	return &url.URL{Host: r.Host, Path: r.URL.Path, RawPath: r.URL.RawPath}
@@ -133,7 +136,7 @@ func (v *Verifier) verifyHeld(
 	if err != nil || h.Elsewhere {
 		return verified, err
 	}
-	if err := v.checkHolder(ctx, raw, verified, h); err != nil {
+	if err := v.checkHolder(ctx, raw, verified, &h); err != nil {
 		return nil, err
 	}
 	return verified, nil
@@ -144,7 +147,7 @@ func refuseHolder(reason string) error { return refuse(ErrHolder, "holder", reas
 func refuseProof(reason string) error { return refuse(ErrProof, "holder", reason) }
 
 // checkBindingPolicy rejects a bound token if its binding is required but will not be checked.
-func (a *signedToken) checkBindingPolicy(r verifyOptions) error {
+func (a *signedToken) checkBindingPolicy(r *verifyOptions) error {
 	switch {
 	case a.confirmation == nil || r.anyHolder || a.issuer.SenderConstrained == BoundIgnore:
 		return nil
@@ -157,8 +160,8 @@ func (a *signedToken) checkBindingPolicy(r verifyOptions) error {
 }
 
 // checkHolder verifies the binding of a token that has passed checkBindingPolicy.
-func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h Holder) error {
-	c, asDPoP := t.confirmation, strings.EqualFold(h.Scheme, "DPoP")
+func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h *Holder) error {
+	c, asDPoP := t.confirmation, h.isDPoP()
 	switch {
 	case t.holderIgnored:
 		return nil

@@ -28,7 +28,7 @@ func (c *IssuerClock) observe(a *signedToken, now rescind.Millis) {
 	if a.Type != TypeRefresh && !a.isAccessToken() {
 		return
 	}
-	if a.claims.issued > a.verifier.latestIssue(now, verifyOptions{}) {
+	if a.claims.issued > a.verifier.latestIssue(now, &verifyOptions{}) {
 		return // No check accepts this token yet. It was verified only to be revoked.
 	}
 	issued := a.Token.IssuedAt

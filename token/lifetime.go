@@ -44,7 +44,7 @@ func (v *Verifier) clusterLifetime() time.Duration {
 
 // expiry returns when a expires under r. A token without exp expires after r.withoutExp, or else after the maximum
 // lifetime.
-func (v *Verifier) expiry(a *signedToken, r verifyOptions) rescind.Millis {
+func (v *Verifier) expiry(a *signedToken, r *verifyOptions) rescind.Millis {
 	switch {
 	case a.claims.exp != 0 && r.inWindow:
 		return a.claims.exp.Add(a.refreshWindow())
@@ -73,7 +73,7 @@ func (v *Verified) recordExpiry() time.Time {
 }
 
 // checkLifetime refuses a token that could outlive its own revocation.
-func (v *Verifier) checkLifetime(a *signedToken, r verifyOptions, now rescind.Millis) error {
+func (v *Verifier) checkLifetime(a *signedToken, r *verifyOptions, now rescind.Millis) error {
 	c, allowNoExp := &a.claims, a.issuer.AllowNoExp || r.withoutExp > 0
 	switch {
 	case c.exp == 0 && !allowNoExp:
@@ -100,7 +100,7 @@ func (v *Verifier) checkLifetime(a *signedToken, r verifyOptions, now rescind.Mi
 
 // lastUse returns the expiry of a, or now if a is being refreshed after its expiry. The rest of the refresh window does
 // not count, because that window may have grown together with the lifetime.
-func lastUse(a *signedToken, r verifyOptions, now rescind.Millis) rescind.Millis {
+func lastUse(a *signedToken, r *verifyOptions, now rescind.Millis) rescind.Millis {
 	if r.inWindow {
 		return max(a.claims.exp, min(now, a.claims.exp.Add(a.refreshWindow())))
 	}
@@ -122,14 +122,14 @@ var (
 )
 
 // latestIssue returns the latest time of issue that a token may have at now.
-func (v *Verifier) latestIssue(now rescind.Millis, r verifyOptions) rescind.Millis {
+func (v *Verifier) latestIssue(now rescind.Millis, r *verifyOptions) rescind.Millis {
 	return now.Add(max(v.config.Leeway, rescind.MaxClockSkew) + r.early)
 }
 
 // horizon returns the latest time until which a may be used or refreshed. A token without iat
 // counts as issued now. A token that is to be revoked (r.toRevoke) only has to expire before its revocation does,
 // because another node may accept a token that this node refuses.
-func (v *Verifier) horizon(a *signedToken, now rescind.Millis, r verifyOptions) rescind.Millis {
+func (v *Verifier) horizon(a *signedToken, now rescind.Millis, r *verifyOptions) rescind.Millis {
 	iat, lifetime := a.claims.iat, v.maxLifetime()
 	if window := a.refreshWindow(); window > a.issuer.own.RefreshWindow && v.node.Has(nodeapi.IsFollower) {
 		// A follower's own lifetime does not allow for a refresh window that it has inherited, so add that window.

@@ -184,7 +184,7 @@ func isLogoutOrRefusal(err error) bool {
 func (v *Verified) checkList() error {
 	options := v.terms.options()
 	options.allowRetired = true
-	err := v.verifier.checkRevocation(v.signed.Get(), options, rescind.MillisOf(v.verifier.config.Now()))
+	err := v.verifier.checkRevocation(v.signed.Get(), &options, rescind.MillisOf(v.verifier.config.Now()))
 	if !isLogoutOrRefusal(err) {
 		return nil
 	}

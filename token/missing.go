@@ -107,7 +107,7 @@ func (v *Verifier) refuseUnfit(a *signedToken, listed error) error {
 }
 
 // refuseWithoutAudience returns the refusal of a token for which validateClaims has returned errNoAudience.
-func (v *Verifier) refuseWithoutAudience(a *signedToken, r verifyOptions, now rescind.Millis) error {
+func (v *Verifier) refuseWithoutAudience(a *signedToken, r *verifyOptions, now rescind.Millis) error {
 	listed := v.checkRevocationAndStatus(a, r, now)
 	switch {
 	case r.asOther && (listed == nil || isUndecided(listed)):

@@ -36,7 +36,7 @@ func (v *Verifier) reviewToken(a *signedToken) {
 	}
 }
 
-func (v *Verifier) reviewRefusal(err error, r verifyOptions) {
+func (v *Verifier) reviewRefusal(err error, r *verifyOptions) {
 	if refusal, ok := errors.AsType[*Error](err); ok && v.config.Review != nil && !r.asOther {
 		v.config.Review.Refusal(refusal)
 	}
@@ -52,7 +52,7 @@ func (v *Verifier) reviewBadSignature() {
 }
 
 // reviewUnread is reviewRefusal for an error of authenticate, which refuses many tokens before it checks a signature.
-func (v *Verifier) reviewUnread(raw string, err error, r verifyOptions) {
+func (v *Verifier) reviewUnread(raw string, err error, r *verifyOptions) {
 	if v.config.Review == nil {
 		return
 	}
