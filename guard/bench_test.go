@@ -25,6 +25,7 @@ import (
 	"rescind/cluster"
 	"rescind/guard"
 	"rescind/internal/testing/fixtures"
+	"rescind/rescindtest"
 	"rescind/token"
 )
 
@@ -92,6 +93,36 @@ func BenchmarkVerifyES256(b *testing.B) {
 		must(jwt.ParseWithClaims(r.Header["Authorization"][0], new(jwt.RegisteredClaims), public))
 	}
 	compare(b, http.HandlerFunc(ours), http.HandlerFunc(theirs), tokens)
+}
+
+// BenchmarkRotate measures the refresh of a session that has refreshed before, without the cost of a store.
+func BenchmarkRotate(b *testing.B) {
+	cfg := guard.Config{Secret: secret, Lifetime: lifetime, Logger: slog.New(slog.DiscardHandler)}
+	g := must(guard.New(b.Context(), rescindtest.NewNode(time.Now), cfg))
+	defer g.Close()
+
+	aged := func(session string, age time.Duration) string {
+		issued := time.Now().Add(-age)
+		times := claims{"iat": issued.Unix(), "exp": issued.Add(lifetime).Unix()}
+		return refreshToken(session, claims{"sub": "user-" + session}, times)
+	}
+
+	var spent float64
+	turn := make([]string, 200)
+	for b.Loop() {
+		for i := range turn {
+			session := rand.Text()
+			must(g.Rotate(b.Context(), aged(session, 30*time.Minute)))
+			turn[i] = aged(session, 15*time.Minute)
+		}
+
+		start := cpuTime(b)
+		for _, raw := range turn {
+			must(g.Rotate(b.Context(), raw))
+		}
+		spent += cpuTime(b) - start
+	}
+	b.ReportMetric(spent/float64(b.N*len(turn)), "ns/op")
 }
 
 func benchGuard(b *testing.B, cfg guard.Config) *guard.Guard {
