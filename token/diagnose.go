@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/token/internal/jws"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/jwe"
@@ -28,7 +29,7 @@ type Diagnosis struct {
 type refusedToken struct {
 	header, payload jsontext.Value // nil if the token cannot be split into its parts
 	encryption      *jwe.Header    // nil unless the token is encrypted
-	claims          claims
+	claims          jws.Claims
 	issuer          *trusted // nil if none matches
 }
 
@@ -54,14 +55,14 @@ func (rep Reporter) diagnose(raw string, refusal *Error, findings []Finding) Dia
 			d.Advice = "decryption-keys-file must hold the key that the issuer encrypts with, with this alg and enc"
 		}
 	case refusal.Check == "header" && d.Claim == "":
-		d.Claim, d.Found = strict.Diagnose(t.header, rep.v.config.MaxDepth, headerNames)
+		d.Claim, d.Found = strict.Diagnose(t.header, rep.v.config.MaxDepth, jws.HeaderNames)
 		d.Advice = wantObject + ", and the standard names in lower case"
 	case refusal.Check == "claims" && d.Claim == "":
 		d.Claim, d.Found = strict.DiagnoseClaims(t.payload, rep.v.config.MaxDepth, names.Claims)
 		d.Advice = wantObject + ", and each standard name in one spelling"
 	case errors.Is(refusal, ErrPredated):
 		d.Claim = "iat"
-		if t.issuer != nil && t.claims.iat == 0 {
+		if t.issuer != nil && t.claims.Iat == 0 {
 			d.Claim = cmp.Or(t.issuer.IssuedAtClaim, d.Claim)
 		}
 		d.Found = t.quote(d.Claim, refusal)
@@ -86,15 +87,15 @@ func (rep Reporter) readRefused(raw string) (t refusedToken) {
 		d, _ := rep.v.decrypt(trust, raw)
 		raw, t.encryption = d.plaintext, d.header
 		if c, unsigned := d.unsigned(rep.v.config.MaxDepth); unsigned {
-			t.header, t.payload = c.header, c.payload
-			t.claims, t.issuer, _ = d.unsignedClaims(trust, c.payload, rep.v.config.MaxDepth)
+			t.header, t.payload = c.Header, c.Payload
+			t.claims, t.issuer, _ = d.unsignedClaims(trust, c.Payload, rep.v.config.MaxDepth)
 			return t
 		}
 	}
-	if c, err := splitCompact(raw, rep.v.config.MaxTokenBytes); err == nil {
-		t.header, t.payload = c.header, c.payload
-		t.claims, _ = readClaims(c.payload, rep.v.config.MaxDepth)
-		t.issuer = trust.names.find(t.claims.iss)
+	if c, err := jws.Split(raw, rep.v.config.MaxTokenBytes); err == nil {
+		t.header, t.payload = c.Header, c.Payload
+		t.claims, _ = jws.ReadClaims(c.Payload, rep.v.config.MaxDepth)
+		t.issuer = trust.names.find(t.claims.Iss)
 	}
 	return t
 }
@@ -164,7 +165,7 @@ func (rep Reporter) expectedTime(t refusedToken, refusal *Error) string {
 		return fmt.Sprintf("%s, and access-lifetime is %v", expected, t.issuer.AccessLifetime)
 	case errors.Is(refusal, ErrLifetime):
 		return fmt.Sprintf("%s, and the maximum lifetime is %v", expected, rep.v.maxLifetime())
-	case errors.Is(refusal, ErrExpired) && t.claims.exp == 0:
+	case errors.Is(refusal, ErrExpired) && t.claims.Exp == 0:
 		return fmt.Sprintf("%s, and a token without exp expires tokens.max-lifetime (%v) after it was issued",
 			expected, rep.v.maxLifetime())
 	case errors.Is(refusal, ErrExpired):

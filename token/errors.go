@@ -6,7 +6,6 @@ import (
 
 	"rescind"
 	"rescind/internal/base/problem"
-	"rescind/token/internal/strict"
 )
 
 // These errors report why a token was rejected. Test for them with errors.Is. [Status] maps them to HTTP status
@@ -106,16 +105,7 @@ type Error = problem.Refusal
 func refuse(err error, check, reason string) error { return problem.Refuse(err, check, reason) }
 
 func refuseClaim(err error, check, claim, reason, advice string) error {
-	return &Error{Check: check, Reason: reason, Err: err, Claim: claim, Advice: advice}
-}
-
-// refuseValue refuses the value of a claim. called is the phrase for the claim in the Reason, which clients see.
-func refuseValue(claim, called string, flaw *strict.Flaw) error {
-	advice := "it must be " + flaw.Want
-	if flaw.Tolerable {
-		advice += "; set lenient-claims to accept it as it is"
-	}
-	return refuseClaim(ErrClaims, "claims", claim, called+" "+flaw.Problem, advice)
+	return problem.RefuseClaim(err, check, claim, reason, advice)
 }
 
 // Status returns the HTTP status code for an error from this package or from a node:

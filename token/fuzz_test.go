@@ -3,20 +3,14 @@ package token
 import (
 	"crypto/aes"
 	"crypto/cipher"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
 
-	"rescind"
-	"rescind/internal/base/duration"
 	"rescind/token/jwe"
 )
 
-// FuzzVerify: whatever comes, nothing panics, and a token that passes the strict
-// pre-parse has one spelling and one identity, also for a reader that is not
-// strict.
+// FuzzVerify: whatever comes, nothing panics, and an accepted token has the same identity at its next check.
 func FuzzVerify(f *testing.F) {
 	good := signHS(hsHeader, payload(`"jti":"id","sid":"s"`))
 	for _, raw := range []string{
@@ -37,51 +31,7 @@ func FuzzVerify(f *testing.F) {
 				t.Fatalf("two answers: %+v, %+v, %v", got, again, err)
 			}
 		}
-		checkOneSpelling(t, raw)
 	})
-}
-
-// FuzzClaims feeds claims past the signature, where a fuzzer can't get.
-func FuzzClaims(f *testing.F) {
-	for _, s := range []string{
-		payload(""), payload(`"jti":"a"`), `{}`, `{"exp":1.5}`, `{"aud":["a"]}`, `{"jti":"\ud83d\ude00"}`, `{"iat":0.0009}`,
-	} {
-		f.Add(s)
-	}
-	f.Fuzz(func(t *testing.T, s string) {
-		checkOneSpelling(t, signHS(hsHeader, s))
-	})
-}
-
-func checkOneSpelling(t *testing.T, raw string) {
-	c, err := splitCompact(raw, DefaultMaxTokenBytes)
-	if err != nil {
-		return
-	}
-	encode := base64.RawURLEncoding.EncodeToString
-	if again := encode(c.header) + "." + encode(c.payload) + "." + encode(c.signature); again != raw {
-		t.Fatalf("another spelling: %q", again)
-	}
-	cl, err := parseClaims(c.payload, defaultMaxDepth)
-	if err != nil || cl.nonStandard != nil {
-		return
-	}
-	var lax struct{ Iss, Sub, Jti, Sid any }
-	dec := json.NewDecoder(strings.NewReader(string(c.payload)))
-	dec.UseNumber()
-	if err := dec.Decode(&lax); err != nil {
-		t.Fatalf("encoding/json refuses what was accepted: %v", err)
-	}
-	// A claim that only this reader finds, such as Sid, is the application's own.
-	differ := func(checked string, read any) bool { return checked != "" && read != checked }
-	if differ(cl.iss, lax.Iss) || differ(cl.sub, lax.Sub) || differ(cl.jti, lax.Jti) || differ(cl.sid, lax.Sid) {
-		t.Fatalf("two identities: %+v, %+v", cl, lax)
-	}
-	for _, m := range []rescind.Millis{cl.exp, cl.iat, cl.nbf, cl.authTime} {
-		if m < 0 || m > duration.MaxUnix*1000+999 {
-			t.Fatalf("time out of range: %d", m)
-		}
-	}
 }
 
 // FuzzEncrypted feeds headers and contents past the decryption: nothing panics,

@@ -14,6 +14,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
+	"rescind/token/internal/jws"
 )
 
 // ParseWithClaims replaces jwt.ParseWithClaims in programs written for github.com/golang-jwt/jwt/v5. It calls
@@ -85,13 +86,13 @@ func (v *Verified) jwtToken(raw string, claims jwt.Claims) *jwt.Token {
 	if t.Method == nil { // see AllowUnsignedJWE
 		t.Method = jwt.SigningMethodNone
 	}
-	c, err := splitCompact(raw, len(raw))
+	c, err := jws.Split(raw, len(raw))
 	if err != nil {
 		return t
 	}
-	t.Signature = c.signature
+	t.Signature = c.Signature
 	var header map[string]any
-	if strings.Count(raw, ".") == 2 && json.Unmarshal(c.header, &header) == nil {
+	if strings.Count(raw, ".") == 2 && json.Unmarshal(c.Header, &header) == nil {
 		t.Header = header
 	}
 	return t

@@ -1,6 +1,10 @@
 package token
 
-import "testing"
+import (
+	"testing"
+
+	"rescind/token/internal/jws"
+)
 
 // The names are those of SecurityAlgorithms.cs in AzureAD/azure-activedirectory-identitymodel-extensions-for-dotnet.
 // JsonWebTokenHandler writes them into alg unchanged.
@@ -15,9 +19,11 @@ func TestXMLNamesOfPublicKeyAlgorithms(t *testing.T) {
 		"http://www.w3.org/2007/05/xmldsig-more#sha384-rsa-MGF1": {"PS384", testRSAKey()},
 		"http://www.w3.org/2001/04/xmldsig-more#ecdsa-sha256":    {"ES256", testECKey()},
 	} {
-		raw, issuer := sign(t, c.alg, c.key, `{"alg":"`+name+`"}`, payload("")), jwksIssuer(keys, c.alg)
+		header := `{"alg":"` + name + `"}`
+		errXMLAlgorithm := must(jws.ParseHeader([]byte(header), defaultMaxDepth)).NonStandard
+		raw, issuer := sign(t, c.alg, c.key, header, payload("")), jwksIssuer(keys, c.alg)
 		_, err := newVerifier(t, nil, nil, issuer).Verify(raw)
-		if err != errXMLAlgorithm {
+		if err == nil || err != errXMLAlgorithm {
 			t.Errorf("%s by default: %v", name, err)
 		}
 		issuer.LenientClaims = true

@@ -5,14 +5,11 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/base64"
-	"encoding/json/jsontext"
-	"encoding/json/v2"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"rescind/internal/base/secret"
-	"rescind/token/internal/strict"
 )
 
 // These are the values of TrustedIssuer.SenderConstrained. They select how to treat tokens that the cnf claim (RFC
@@ -79,36 +76,8 @@ func peerCertificate(s *tls.ConnectionState) []byte {
 	return s.PeerCertificates[0].Raw
 }
 
-// confirmation holds the members of the cnf claim, which names the key or certificate that a token is bound to.
-type confirmation struct {
-	Key         string `json:"jkt"`      // thumbprint of a public key (RFC 7638)
-	Certificate string `json:"x5t#S256"` // thumbprint of a certificate
-
-	// Others holds the confirmation methods that the verifier does not support, such as jwk of RFC 7800.
-	Others jsontext.Value `json:",embed"`
-}
-
-// readConfirmation returns nil for a token that is not bound.
-func readConfirmation(dec *jsontext.Decoder) (*confirmation, error) {
-	if dec.PeekKind() == 'n' {
-		return nil, strict.Skip(dec) // null counts as absent
-	}
-	raw, err := dec.ReadValue()
-	if err != nil {
-		return nil, strict.ErrJSON
-	}
-	c := new(confirmation)
-	if json.Unmarshal(raw, c) != nil {
-		return new(confirmation), nil // no proof can match an empty confirmation
-	}
-	return c, nil
-}
-
-// needsProof reports whether the token is bound to a key.
-func (c *confirmation) needsProof() bool { return c != nil && c.Key != "" }
-
 // NeedsProof reports whether the token is bound to a key and so requires a DPoP proof.
-func (v *Verified) NeedsProof() bool { return v.confirmation.needsProof() }
+func (v *Verified) NeedsProof() bool { return v.BoundKey() != "" }
 
 // BoundKey returns the thumbprint (RFC 7638) of the key to which the token is bound, or "".
 func (v *Verified) BoundKey() string {
@@ -165,7 +134,7 @@ func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h *
 	switch {
 	case t.holderIgnored:
 		return nil
-	case asDPoP && !c.needsProof():
+	case asDPoP && !t.NeedsProof():
 		return refuseProof("the token is not bound to a key: send it as Authorization: Bearer")
 	case c == nil:
 		return nil

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/token/internal/jws"
 	"rescind/token/internal/strict"
 )
 
@@ -22,27 +23,25 @@ func (t *trusted) canonicalize(c *claims, typ string, payload jsontext.Value) er
 
 // admitForms refuses claims in non-standard forms that the settings of t do not allow. t is nil if no trusted issuer
 // matches the token.
-func (t *trusted) admitForms(c *claims) error {
-	for _, f := range c.flawed {
-		if isAdmitted := t != nil && (t.tolerates(f.flaw) || t.ignores(f.name, c)); !isAdmitted {
-			return f.refusal()
+func (t *trusted) admitForms(c *jws.Claims) error {
+	for _, f := range c.Flawed {
+		if isAdmitted := t != nil && (t.tolerates(f.Flaw) || t.ignores(f.Name, c)); !isAdmitted {
+			return f.Refusal()
 		}
 	}
 
 	switch {
-	case c.nonStandard != nil && (t == nil || !t.LenientClaims):
-		return c.nonStandard
-	case c.compositeSub != nil && (t == nil || t.SubjectClaim == ""):
-		return c.compositeSub
+	case c.NonStandard != nil && (t == nil || !t.LenientClaims):
+		return c.NonStandard
+	case c.CompositeSub != nil && (t == nil || t.SubjectClaim == ""):
+		return c.CompositeSub
 	}
 	return nil
 }
 
-// ignorableClaims are the claims for which trusted.ignores may hold. The readers of cnf and status refuse no value.
-var ignorableClaims = []string{"auth_time", "aud", "iss", "azp"}
-
 // ignores reports whether the claim name of c has no say under the settings of t. Its value then refuses no token.
-func (t *trusted) ignores(name string, c *claims) bool {
+// Package jws must list each such claim as ignorable. Its readers of cnf and status refuse no well-formed value.
+func (t *trusted) ignores(name string, c *jws.Claims) bool {
 	switch name {
 	case "auth_time":
 		return t.IgnoreAuthTime
@@ -51,22 +50,22 @@ func (t *trusted) ignores(name string, c *claims) bool {
 	case "iss":
 		return t.AllowAnyIss
 	case "azp":
-		return c.clientID != ""
+		return c.ClientID != ""
 	}
 	return false
 }
 
 // addUnreadName also looks v up by its content if c has an ignored claim that is unreadable. Vouch reads no claim of
 // such a token in release 0.14, so records under that name exist. The result is that name, or "".
-func (v *Verified) addUnreadName(parts compact, c *claims) string {
-	if !slices.ContainsFunc(c.flawed, func(f flawedClaim) bool { return !f.flaw.Tolerable }) {
+func (v *Verified) addUnreadName(parts jws.Compact, c *claims) string {
+	if !slices.ContainsFunc(c.Flawed, func(f jws.FlawedClaim) bool { return !f.Flaw.Tolerable }) {
 		return ""
 	}
 
 	if v.names == nil {
 		v.names = &nameSet{issuers: v.issuer.issuerNames, ids: []name{{Token: v.Token}}}
 	}
-	lookup := rescind.Token{ID: parts.derivedID(), IssuedAt: v.Token.IssuedAt}
+	lookup := rescind.Token{ID: parts.DerivedID(), IssuedAt: v.Token.IssuedAt}
 	v.names.ids = append(v.names.ids, name{Token: lookup, label: "jti", derived: true})
 	return lookup.ID
 }
@@ -86,7 +85,7 @@ func (t *trusted) identifierAt(payload jsontext.Value, path string) (string, err
 	if t.tolerates(flaw) || notInt64 == nil {
 		return name, nil
 	}
-	return "", refuseValue(path, "a claim that names the session, subject or client", flaw)
+	return "", jws.RefuseValue(path, "a claim that names the session, subject or client", flaw)
 }
 
 // tolerates reports whether t accepts a value with this flaw, which may be nil.
@@ -99,21 +98,21 @@ func (t *trusted) date(c *claims, payload jsontext.Value) error {
 	if value := t.issuedAtValue(payload); value != nil {
 		at, flaw := strict.ClaimTime(value)
 		if !t.tolerates(flaw) {
-			return refuseValue(t.IssuedAtClaim, "the claim with the time of issue", flaw)
+			return jws.RefuseValue(t.IssuedAtClaim, "the claim with the time of issue", flaw)
 		}
-		if at != 0 && (c.iat == 0 || at < c.iat) { // the earlier time, so that the setting revives no token
-			c.iat, c.iatClaim = at, t.IssuedAtClaim
+		if at != 0 && (c.Iat == 0 || at < c.Iat) { // the earlier time, so that the setting revives no token
+			c.Iat, c.iatClaim = at, t.IssuedAtClaim
 		}
 	}
 	isAccess := slices.Contains(t.types, c.typ)
-	switch c.issued = c.iat; {
-	case c.iat != 0 && c.login != 0: // Package sessions does not backdate its tokens.
-	case c.iat != 0 && (isAccess || c.typ == TypeRefresh):
-		c.issued = c.iat.Add(t.IssuedAtOffset)
-	case c.iat == 0 && c.exp != 0 && isAccess && t.AccessLifetime != 0:
-		c.issued = max(c.exp.Add(-t.AccessLifetime), 0)
-	case c.iat == 0 && c.exp != 0 && c.typ == TypeRefresh && t.RefreshLifetime != 0:
-		c.issued = max(c.exp.Add(-t.RefreshLifetime), 0)
+	switch c.issued = c.Iat; {
+	case c.Iat != 0 && c.Login != 0: // Package sessions does not backdate its tokens.
+	case c.Iat != 0 && (isAccess || c.typ == TypeRefresh):
+		c.issued = c.Iat.Add(t.IssuedAtOffset)
+	case c.Iat == 0 && c.Exp != 0 && isAccess && t.AccessLifetime != 0:
+		c.issued = max(c.Exp.Add(-t.AccessLifetime), 0)
+	case c.Iat == 0 && c.Exp != 0 && c.typ == TypeRefresh && t.RefreshLifetime != 0:
+		c.issued = max(c.Exp.Add(-t.RefreshLifetime), 0)
 	}
 	return nil
 }
@@ -140,12 +139,12 @@ func (t *trusted) latest(iat rescind.Millis) rescind.Millis {
 
 // dateByAuthTime moves Token.IssuedAt back to the login, if the claims c state an earlier one.
 func (v *Verified) dateByAuthTime(c *claims, t *trusted) {
-	isOfSessions := c.login != 0 && c.iat != 0 // dateByLogin has a more precise time.
-	if c.authTime == 0 || t.IgnoreAuthTime || isOfSessions {
+	isOfSessions := c.Login != 0 && c.Iat != 0 // dateByLogin has a more precise time.
+	if c.AuthTime == 0 || t.IgnoreAuthTime || isOfSessions {
 		return
 	}
 
-	login := t.latest(max(c.authTime, c.sessionIssued))
+	login := t.latest(max(c.AuthTime, c.SessionIssued))
 	if t.IssuedAtPrecision == time.Millisecond && !t.AuthTime && login%1000 == 0 {
 		// Such an issuer has promised milliseconds only for iat, and its logouts do not wait for the next second.
 		login = login.Add(time.Second - time.Millisecond)

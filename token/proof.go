@@ -21,6 +21,7 @@ import (
 	"rescind"
 	"rescind/internal/base/secret"
 	"rescind/internal/protocol/nodeapi"
+	"rescind/token/internal/jws"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
@@ -221,12 +222,12 @@ func verifyProofSignature(raw string, signed *jose.JSONWebSignature, key *jose.J
 		return signed.Verify(key)
 	}
 
-	c, err := splitCompact(raw, maxProofBytes)
+	c, err := jws.Split(raw, maxProofBytes)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := parseHeader(c.header, defaultMaxDepth); err != nil { // parseHeader refuses critical extensions.
+	if _, err := jws.ParseHeader(c.Header, defaultMaxDepth); err != nil { // parseHeader refuses critical extensions.
 		return nil, err
 	}
-	return c.payload, jwks.Algorithms[name].Method.Verify(c.signingInput, c.signature, key.Key)
+	return c.Payload, jwks.Algorithms[name].Method.Verify(c.SigningInput, c.Signature, key.Key)
 }

@@ -5,8 +5,8 @@ package token
 //
 // An issuer counts as a provider if its keys come from a URL. The tokens of package sessions are exempt.
 func (v *Verifier) noteLongSession(a *signedToken, c *claims) {
-	isOfProvider := a.issuer.remote != nil && c.login == 0 && a.isAccessToken()
-	if !isOfProvider || c.authTime == 0 || c.issued <= c.authTime.Add(v.clusterLifetime()) {
+	isOfProvider := a.issuer.remote != nil && c.Login == 0 && a.isAccessToken()
+	if !isOfProvider || c.AuthTime == 0 || c.issued <= c.AuthTime.Add(v.clusterLifetime()) {
 		return
 	}
 

@@ -11,6 +11,7 @@ import (
 
 	"rescind"
 	"rescind/internal/tokens/rotation"
+	"rescind/token/internal/jws"
 	"rescind/token/internal/names"
 )
 
@@ -57,9 +58,9 @@ func (v *Verified) refreshWindow() time.Duration {
 var errRetired = rotation.ErrRetired
 
 // ownRotation returns the token's rotation.Token without Sessions, so only the token's own record can retire it.
-func (a *signedToken) ownRotation(c compact) *rotation.Token {
+func (a *signedToken) ownRotation(c jws.Compact) *rotation.Token {
 	t := &rotation.Token{
-		ID:     names.Derived("rotated\x00" + c.signingInput),
+		ID:     names.Derived("rotated\x00" + c.SigningInput),
 		Stated: a.claims.iat, Minted: a.claims.issued, Dated: a.Token.IssuedAt,
 	}
 	t.Fingerprint = crc32.ChecksumIEEE([]byte(t.ID))
@@ -74,15 +75,15 @@ func (a *signedToken) ownRotation(c compact) *rotation.Token {
 // One session may have several clients and audiences, and both refresh tokens and refreshable access tokens. Each of
 // those has its own chain of tokens, and so gets its own counters. Apart from the session, the counters' IDs derive
 // only from standard claims, so that they survive a change of the settings.
-func (a *signedToken) sessionRotation(c compact, cl *claims) *rotation.Token {
+func (a *signedToken) sessionRotation(c jws.Compact, cl *claims) *rotation.Token {
 	t := a.ownRotation(c)
 	if id := a.Token.Session; id == a.Token.Subject || strings.Trim(id, "0-") == "" {
 		return t // All logins of the user have this session, so their tokens form no single chain.
 	}
-	for _, session := range []string{a.Token.Session, unless(a.Token.Session, cl.sid)} {
+	for _, session := range []string{a.Token.Session, unless(a.Token.Session, cl.SID)} {
 		if session != "" {
-			chain := fmt.Sprintf("rotations\x00%t\x00%s\x00%s\x00%s\x00%s", a.Type == TypeRefresh, cl.sub,
-				cmp.Or(cl.clientID, cl.azp), session, strings.Join(slices.Sorted(slices.Values(cl.aud)), "\x00"))
+			chain := fmt.Sprintf("rotations\x00%t\x00%s\x00%s\x00%s\x00%s", a.Type == TypeRefresh, cl.Sub,
+				cmp.Or(cl.ClientID, cl.AZP), session, strings.Join(slices.Sorted(slices.Values(cl.Aud)), "\x00"))
 			t.Sessions = append(t.Sessions, names.Derived(chain))
 		}
 	}

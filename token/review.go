@@ -3,6 +3,7 @@ package token
 import (
 	"errors"
 
+	"rescind/token/internal/jws"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
@@ -61,19 +62,20 @@ func (v *Verifier) reviewUnread(raw string, err error, r *verifyOptions) {
 		return
 	}
 
-	c, malformed := splitCompact(raw, 4*v.config.MaxTokenBytes)
+	c, malformed := jws.Split(raw, 4*v.config.MaxTokenBytes)
 	if malformed != nil {
 		return
 	}
 	trust := v.trust.Load()
-	if cl, unreadable := readClaims(c.payload, v.config.MaxDepth); unreadable == nil && trust.names.find(cl.iss) == nil {
-		_, err = trust.issuerOf(&claims{iss: cl.iss}) // The right issuer's settings may allow the claims as they are.
+	cl, unreadable := jws.ReadClaims(c.Payload, v.config.MaxDepth)
+	if unreadable == nil && trust.names.find(cl.Iss) == nil {
+		_, err = trust.issuerOf(&jws.Claims{Iss: cl.Iss}) // The right issuer's settings may allow the claims as they are.
 	}
-	name := strict.ClaimText(strict.FindClaim(c.header, "alg"))
+	name := strict.ClaimText(strict.FindClaim(c.Header, "alg"))
 	for _, t := range trust.issuers {
 		if set, alg := t.keys(), jwks.Algorithms[name]; set != nil && alg != nil {
-			keys, _ := set.Find(strict.ClaimText(strict.FindClaim(c.header, "kid")), name, alg)
-			if c.signer(alg, keys) != nil {
+			keys, _ := set.Find(strict.ClaimText(strict.FindClaim(c.Header, "kid")), name, alg)
+			if c.Signer(alg, keys) != nil {
 				v.reviewRefusal(err, r)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/token/internal/jws"
 	"rescind/token/internal/strict"
 	"rescind/token/jwe"
 	"rescind/token/jwks"
@@ -44,11 +45,11 @@ func examples(t *testing.T) []joseExample {
 // still is when a bit of it is changed.
 func (e joseExample) verifies(t *testing.T) (good, changed bool) {
 	t.Helper()
-	c, err := splitCompact(e.Raw, DefaultMaxTokenBytes)
+	c, err := jws.Split(e.Raw, DefaultMaxTokenBytes)
 	wantError(t, err, nil)
-	h, err := parseHeader(c.header, defaultMaxDepth)
+	h, err := jws.ParseHeader(c.Header, defaultMaxDepth)
 	wantError(t, err, nil)
-	a := jwks.Algorithms[h.alg]
+	a := jwks.Algorithms[h.Alg]
 	var key any
 	if a.Type == "oct" {
 		var m struct {
@@ -58,7 +59,7 @@ func (e joseExample) verifies(t *testing.T) (good, changed bool) {
 			t.Fatal(err)
 		}
 		secret, _ := strict.DecodeSegment(m.K)
-		if err := jwks.CheckSecret(secret, map[string]*jwks.Algorithm{h.alg: a}); err != nil {
+		if err := jwks.CheckSecret(secret, map[string]*jwks.Algorithm{h.Alg: a}); err != nil {
 			t.Fatal(err)
 		}
 		key = secret
@@ -67,15 +68,15 @@ func (e joseExample) verifies(t *testing.T) (good, changed bool) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		k, err := set.Find(h.kid, h.alg, a)
+		k, err := set.Find(h.KeyID, h.Alg, a)
 		if err != nil {
 			t.Fatal(err)
 		}
 		key = k[0].Public
 	}
-	good = a.Method.Verify(c.signingInput, c.signature, key) == nil
-	c.signature[7] ^= 4
-	return good, a.Method.Verify(c.signingInput, c.signature, key) == nil
+	good = a.Method.Verify(c.SigningInput, c.Signature, key) == nil
+	c.Signature[7] ^= 4
+	return good, a.Method.Verify(c.SigningInput, c.Signature, key) == nil
 }
 
 // Signatures in compact form verify, as the RFC says; the forms that a JWT can't

@@ -13,6 +13,7 @@ import (
 	"rescind/internal/base/retry"
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/tokens/statuslist"
+	"rescind/token/internal/jws"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
@@ -264,7 +265,7 @@ func (c *listClaims) readList(name string, dec *jsontext.Decoder) (err error) {
 	switch name {
 	case "bits":
 		var n uint64
-		n, err = readIndex(dec)
+		n, err = strict.ReadIndex(dec)
 		c.bits = int(min(n, 9))
 	case "lst":
 		c.lst, err = strict.ReadString(dec, maxStatusTokenBytes)
@@ -293,26 +294,26 @@ func (c *listClaims) schedule(list *statuslist.List, now rescind.Millis) *fetche
 // openStatement verifies a JWT of type typ that t has signed, and returns its claims. The rules for its format and keys
 // are those of a token.
 func (t *trusted) openStatement(raw, typ string, maxBytes int) ([]byte, error) {
-	c, err := splitCompact(raw, maxBytes)
+	c, err := jws.Split(raw, maxBytes)
 	if err != nil {
 		return nil, err
 	}
-	h, err := parseHeader(c.header, defaultMaxDepth)
+	h, err := jws.ParseHeader(c.Header, defaultMaxDepth)
 	if err != nil {
 		return nil, err
 	}
-	if h.typ != typ {
+	if h.Type != typ {
 		return nil, refuse(ErrType, "type", "the JWT does not have the expected typ")
 	}
-	alg := t.allowed[h.alg]
+	alg := t.allowed[h.Alg]
 	if alg == nil {
 		return nil, refuse(ErrAlgorithm, "algorithm", "the algorithm is not allowed for the issuer")
 	}
-	findSigner := func(_ *jwks.Set, candidates []*jwks.Key) *jwks.Key { return c.signer(alg, candidates) }
+	findSigner := func(_ *jwks.Set, candidates []*jwks.Key) *jwks.Key { return c.Signer(alg, candidates) }
 	if _, _, err := t.verify(h, alg, 0, findSigner); err != nil {
 		return nil, err
 	}
-	return c.payload, nil
+	return c.Payload, nil
 }
 
 // readPositiveDate reads a NumericDate other than 0, which would look like none.

@@ -2,7 +2,6 @@ package token
 
 import (
 	"context"
-	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -19,7 +18,6 @@ import (
 	"rescind"
 	"rescind/internal/network/netpolicy"
 	"rescind/internal/tokens/statuslist"
-	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
 
@@ -170,9 +168,9 @@ func (s *statusLists) permits(uri string) bool {
 func (a *signedToken) checkStatus(now rescind.Millis, knowsTime func() bool) error {
 	lists, ref := a.issuer.lists, a.status
 	switch {
-	case lists == nil || ref.URI == "" && !a.claims.status.malformed || a.published.ID != "":
+	case lists == nil || ref.URI == "" && !a.claims.hasMalformedStatus || a.published.ID != "":
 		return nil
-	case a.claims.status.malformed:
+	case a.claims.hasMalformedStatus:
 		return refuse(ErrStatus, "status", "the status of the token has a form that can't be read")
 	}
 	held, ok := lists.held(ref.URI, now)
@@ -269,76 +267,4 @@ type StatusReference struct {
 // as its issuer, and the index as its ID. No token has that issuer, so the key cannot collide with a token's key.
 func (r StatusReference) Key() rescind.Key {
 	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: r.URI, ID: strconv.FormatUint(r.Index, 10)}
-}
-
-// statusClaim holds a token's status claim. A status claim that is not an object, or has no member status_list, belongs
-// to some other convention and is ignored.
-type statusClaim struct {
-	StatusReference      // URI is "" if the token refers to no list
-	malformed       bool // the token refers to a list, but the reference cannot be parsed
-}
-
-// readStatus reads the status claim. It only records that the claim is malformed, because such a token is refused only
-// if its issuer has StatusLists.
-func (c *statusClaim) readStatus(dec *jsontext.Decoder) error {
-	raw, err := dec.ReadValue()
-	if err != nil {
-		return strict.ErrJSON
-	}
-	if raw.Kind() != '{' {
-		return nil
-	}
-	err = strict.ReadObject(raw, defaultMaxDepth, statusNames, func(name string, dec *jsontext.Decoder) error {
-		if name != "status_list" {
-			return strict.Skip(dec)
-		}
-		return c.readReference(dec)
-	})
-	if c.malformed = err != nil; c.malformed {
-		c.StatusReference = StatusReference{}
-	}
-	return nil
-}
-
-func (c *statusClaim) readReference(dec *jsontext.Decoder) error {
-	raw, err := dec.ReadValue()
-	if err != nil {
-		return strict.ErrJSON
-	}
-	indexed := false
-	err = strict.ReadObject(raw, defaultMaxDepth, referenceNames, func(name string, dec *jsontext.Decoder) (err error) {
-		switch name {
-		case "uri":
-			c.URI, err = strict.ReadString(dec, rescind.MaxIDLen)
-		case "idx":
-			c.Index, err = readIndex(dec)
-			indexed = true
-		default:
-			err = strict.Skip(dec)
-		}
-		return err
-	})
-	if err == nil && (!indexed || c.URI == "") {
-		err = strict.ErrJSON
-	}
-	return err
-}
-
-var (
-	statusNames    = []string{"status_list"}
-	referenceNames = []string{"idx", "uri"}
-)
-
-// readIndex reads an integer in plain digits. It rejects other notations such as 1e3, because no issuer writes them and
-// parsers disagree on them.
-func readIndex(dec *jsontext.Decoder) (uint64, error) {
-	v, err := dec.ReadValue()
-	if err != nil {
-		return 0, strict.ErrJSON
-	}
-	i, err := strconv.ParseUint(string(v), 10, 53)
-	if err != nil {
-		return 0, strict.ErrJSON
-	}
-	return i, nil
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/token/internal/jws"
 	"rescind/token/jwks"
 )
 
@@ -79,19 +80,19 @@ func TestRFCSignatures(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			parts, err := splitCompact(c.raw, DefaultMaxTokenBytes)
+			parts, err := jws.Split(c.raw, DefaultMaxTokenBytes)
 			wantError(t, err, nil)
-			h, err := parseHeader(parts.header, defaultMaxDepth)
+			h, err := jws.ParseHeader(parts.Header, defaultMaxDepth)
 			wantError(t, err, nil)
-			key, err := set.Find(h.kid, h.alg, jwks.Algorithms[alg])
+			key, err := set.Find(h.KeyID, h.Alg, jwks.Algorithms[alg])
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := jwks.Algorithms[alg].Method.Verify(parts.signingInput, parts.signature, key[0].Public); err != nil {
+			if err := jwks.Algorithms[alg].Method.Verify(parts.SigningInput, parts.Signature, key[0].Public); err != nil {
 				t.Error(err)
 			}
-			parts.signature[5] ^= 1
-			if jwks.Algorithms[alg].Method.Verify(parts.signingInput, parts.signature, key[0].Public) == nil {
+			parts.Signature[5] ^= 1
+			if jwks.Algorithms[alg].Method.Verify(parts.SigningInput, parts.Signature, key[0].Public) == nil {
 				t.Error("a changed signature passes")
 			}
 		})

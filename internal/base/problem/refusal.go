@@ -52,6 +52,11 @@ func Refuse(err error, check, reason string) error {
 	return &Refusal{Check: check, Reason: reason, Err: err}
 }
 
+// RefuseClaim returns a [*Refusal] that names the claim at fault, and says what would be right.
+func RefuseClaim(err error, check, claim, reason, advice string) error {
+	return &Refusal{Check: check, Reason: reason, Err: err, Claim: claim, Advice: advice}
+}
+
 // Explanation says briefly why a token was rejected. The text contains no part of the token.
 func Explanation(err error) string {
 	if e, ok := errors.AsType[*Refusal](err); ok {

@@ -1,4 +1,4 @@
-package token
+package jws
 
 import (
 	"crypto"
@@ -11,9 +11,10 @@ import (
 	"rescind/token/jwks"
 )
 
-// macPool reuses keyed HMAC states, because setting one up costs more than hashing a token. It serves one trusted
-// issuer, whose secrets never change. The zero value is ready for use.
-type macPool struct{ pool sync.Pool }
+// MACPool reuses keyed HMAC states, because setting one up costs more than hashing a token. It keeps a state for
+// each key that it has seen, so it must serve one issuer, and be dropped with that issuer's keys.
+// The zero value is ready for use.
+type MACPool struct{ pool sync.Pool }
 
 type macStates struct {
 	byKey  map[macKey]hash.Hash
@@ -25,11 +26,11 @@ type macKey struct {
 	hash crypto.Hash
 }
 
-// signer returns the first of the keys that verifies the signature of c, or nil.
-func (p *macPool) signer(c compact, alg *jwks.Algorithm, keys []*jwks.Key) *jwks.Key {
+// Signer returns the first of the keys that verifies the signature of c, or nil.
+func (p *MACPool) Signer(c Compact, alg *jwks.Algorithm, keys []*jwks.Key) *jwks.Key {
 	method, isHMAC := alg.Method.(*jwt.SigningMethodHMAC)
 	if !isHMAC {
-		return c.signer(alg, keys)
+		return c.Signer(alg, keys)
 	}
 	s, ok := p.pool.Get().(*macStates)
 	if !ok {
@@ -46,10 +47,10 @@ func (p *macPool) signer(c compact, alg *jwks.Algorithm, keys []*jwks.Key) *jwks
 			mac = hmac.New(method.Hash.New, secret)
 			s.byKey[macKey{key, method.Hash}] = mac
 		}
-		s.buffer = append(s.buffer[:0], c.signingInput...)
+		s.buffer = append(s.buffer[:0], c.SigningInput...)
 		mac.Reset()
 		mac.Write(s.buffer)
-		if hmac.Equal(mac.Sum(s.buffer[:0]), c.signature) {
+		if hmac.Equal(mac.Sum(s.buffer[:0]), c.Signature) {
 			return key
 		}
 	}

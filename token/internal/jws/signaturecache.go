@@ -1,4 +1,4 @@
-package token
+package jws
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"rescind"
 	"rescind/token/jwks"
@@ -24,16 +25,17 @@ const (
 	maxSignatureShards = 1 << 14
 )
 
-// signatureCache remembers that a key has verified a token's signature. It is used when the token cache misses:
-// an entry takes 20 bytes instead of about 2 kB, and a hit skips the public-key operation but parses the token again.
+// SignatureCache remembers that a key has verified a token's signature. A verifier asks it when its cache of
+// tokens misses. An entry takes 20 bytes instead of about 2 kB. A hit spares the public-key operation, but the token is
+// parsed again.
 //
 // It guarantees the same result as a signature check. The verifier still selects the key from the issuer's current
 // set, so a key that has left the set matches nothing. An entry is a keyed hash of the issuer, the key and the whole
 // token, and is added only after a successful check. The hash key is secret, so a forger cannot search for a
 // collision offline, and each online guess succeeds with a probability of about 2^-108.
 //
-// Memory grows with use. A full shard drops a random entry. A nil signatureCache remembers nothing.
-type signatureCache struct {
+// Memory grows with use. A full shard drops a random entry. A nil SignatureCache remembers nothing.
+type SignatureCache struct {
 	secret [32]byte
 	limit  int // entries per shard
 	shards []signatureShard
@@ -42,7 +44,7 @@ type signatureCache struct {
 // signatureShard keeps its entries in a sorted slice, because a Go map would take about twice the memory.
 type signatureShard struct {
 	mu      sync.Mutex       // guards the fields below
-	entries []signatureEntry // sorted by hash; the capacity never exceeds signatureCache.limit
+	entries []signatureEntry // sorted by hash; the capacity never exceeds SignatureCache.limit
 	hits    uint64
 }
 
@@ -53,8 +55,18 @@ type signatureEntry struct {
 
 type signatureHash [16]byte
 
-// keySalt binds the entries of a signatureCache to one issuer and one public key.
+// keySalt binds the entries of a SignatureCache to one issuer and one public key.
 type keySalt [sha256.Size]byte
+
+// Salts holds what binds the entries of a SignatureCache to one issuer and its present keys. It serves one cache, and is
+// safe for concurrent use.
+type Salts struct {
+	issuer string
+	last   atomic.Pointer[keySalts]
+}
+
+// NewSalts returns the Salts of the issuer with this name.
+func NewSalts(issuer string) *Salts { return &Salts{issuer: issuer} }
 
 // keySalts holds the salt of each public key in one key set. It is immutable.
 type keySalts struct {
@@ -62,13 +74,13 @@ type keySalts struct {
 	byKey map[*jwks.Key]keySalt
 }
 
-// newSignatureCache returns a cache for at most size signatures, or nil if size is not positive.
-func newSignatureCache(size int) *signatureCache {
+// NewSignatureCache returns a cache for at most size signatures, or nil if size is not positive.
+func NewSignatureCache(size int) *SignatureCache {
 	if size <= 0 {
 		return nil
 	}
 	shards := min((size-1)/signaturesPerShard+1, maxSignatureShards)
-	c := &signatureCache{limit: size / shards, shards: make([]signatureShard, shards)}
+	c := &SignatureCache{limit: size / shards, shards: make([]signatureShard, shards)}
 	cryptorand.Read(c.secret[:])
 	return c
 }
@@ -76,20 +88,20 @@ func newSignatureCache(size int) *signatureCache {
 // salt returns the salt of a key in the issuer's set. It depends on the key's value and not on the set, so entries
 // survive a reload or the rotation of other keys. An HMAC secret has no salt and is not cached, because verifying
 // an HMAC costs no more than computing the cache entry.
-func (c *signatureCache) salt(t *trusted, set *jwks.Set, key *jwks.Key) (salt keySalt, ok bool) {
+func (c *SignatureCache) salt(of *Salts, set *jwks.Set, key *jwks.Key) (salt keySalt, ok bool) {
 	if c == nil || key == nil {
 		return salt, false
 	}
-	salts := t.salts.Load()
+	salts := of.last.Load()
 	if salts == nil || salts.set != set {
 		salts = &keySalts{set: set, byKey: make(map[*jwks.Key]keySalt)}
-		issuer := sha256.Sum256([]byte(t.Issuer))
+		issuer := sha256.Sum256([]byte(of.issuer))
 		for _, k := range set.Keys {
 			if public, err := x509.MarshalPKIXPublicKey(k.Public); err == nil {
 				salts.byKey[k] = sha256.Sum256(append(append(c.secret[:], issuer[:]...), public...))
 			}
 		}
-		t.salts.Store(salts)
+		of.last.Store(salts)
 	}
 	salt, ok = salts.byKey[key]
 	return salt, ok
@@ -102,21 +114,31 @@ func (s keySalt) hash(raw string) signatureHash {
 	return signatureHash(sum[:])
 }
 
-// signer returns the candidate that is remembered to have verified raw, or nil.
-func (c *signatureCache) signer(t *trusted, set *jwks.Set, candidates []*jwks.Key, raw string) *jwks.Key {
+// Signer returns the candidate that is remembered to have verified raw, or nil.
+func (c *SignatureCache) Signer(of *Salts, set *jwks.Set, candidates []*jwks.Key, raw string) *jwks.Key {
 	for _, key := range candidates {
-		if salt, cacheable := c.salt(t, set, key); cacheable && c.contains(salt.hash(raw)) {
+		if salt, cacheable := c.salt(of, set, key); cacheable && c.contains(salt.hash(raw)) {
 			return key
 		}
 	}
 	return nil
 }
 
-func (c *signatureCache) shard(h signatureHash) *signatureShard {
+// Remember notes that key, a key of set, has verified raw. It does nothing if key is nil. expires is the token's exp, or
+// 0. Remember may drop the entries that expired at or before the result of cutoff.
+func (c *SignatureCache) Remember(
+	of *Salts, set *jwks.Set, key *jwks.Key, raw string, expires rescind.Millis, cutoff func() rescind.Millis,
+) {
+	if salt, cacheable := c.salt(of, set, key); cacheable {
+		c.add(salt.hash(raw), expires, cutoff())
+	}
+}
+
+func (c *SignatureCache) shard(h signatureHash) *signatureShard {
 	return &c.shards[binary.LittleEndian.Uint64(h[8:])%uint64(len(c.shards))]
 }
 
-func (c *signatureCache) contains(h signatureHash) bool {
+func (c *SignatureCache) contains(h signatureHash) bool {
 	s := c.shard(h)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,7 +151,7 @@ func (c *signatureCache) contains(h signatureHash) bool {
 
 // add remembers a good signature. expires is 0 for a token without exp. add may drop entries that expired at or before
 // cutoff.
-func (c *signatureCache) add(h signatureHash, expires, cutoff rescind.Millis) {
+func (c *SignatureCache) add(h signatureHash, expires, cutoff rescind.Millis) {
 	entry := signatureEntry{hash: h, expires: math.MaxUint32}
 	if expires > 0 {
 		entry.expires = uint32(min(expires/1000+1, math.MaxUint32))
@@ -167,8 +189,8 @@ func (s *signatureShard) makeSpaceLocked(limit int, cutoff rescind.Millis) {
 	}
 }
 
-// stats returns the number of entries and of hits.
-func (c *signatureCache) stats() (entries int, hits uint64) {
+// Stats returns the number of entries and of hits.
+func (c *SignatureCache) Stats() (entries int, hits uint64) {
 	if c == nil {
 		return 0, 0
 	}
