@@ -359,34 +359,6 @@ func TestAttackStatusOfAnotherIssuer(t *testing.T) {
 	}
 }
 
-func FuzzStatusListToken(f *testing.F) {
-	c := hsIssuer()
-	c.StatusLists = []string{listPlace}
-	v := must(
-		NewVerifier(f.Context(), VerifierConfig{Issuers: []TrustedIssuer{c}, Checker: newNode(atEpoch), Now: atEpoch}),
-	)
-	f.Cleanup(v.Close)
-	lists := v.trust.Load().issuers[testIssuer].lists
-	now := rescind.MillisOf(epoch)
-	f.Add(`{"sub":"` + listAt + `","iat":1700000000,"exp":1900000000,"ttl":60,"status_list":{"bits":1,` +
-		`"lst":"eNrbuRgAAhcBXQ","aggregation_uri":"https://a.example"}}`)
-	f.Add(`{"sub":"` + listAt + `","iat":1700000000.5,"status_list":{"bits":2,"lst":"eNo76fITAAPfAgc"}}`)
-	f.Add(`{"ttl":-1}`)
-	f.Fuzz(func(t *testing.T, payload string) {
-		held, err := lists.read(signHS(`{"alg":"HS256","typ":"statuslist+jwt"}`, payload), listAt, now)
-		if err != nil {
-			return
-		}
-		if held.list.Size() > maxListBytes || held.due < statusTTLMin || held.due > statusTTLMax ||
-			held.until > now.Add(statusMaxAge) || held.issued == 0 || held.issued > now.Add(DefaultLeeway) {
-			t.Fatalf("%+v of %d bytes", held, held.list.Size())
-		}
-		if held.check(uint64(held.list.Len())) == nil {
-			t.Fatal("an index out of range is accepted")
-		}
-	})
-}
-
 // TestAttackStatusListsAtOnce: many lists of a slow server are not in memory together.
 func TestAttackStatusListsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

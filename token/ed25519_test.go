@@ -3,7 +3,6 @@ package token
 import (
 	"crypto/ed25519"
 	"fmt"
-	"net/url"
 	"testing"
 )
 
@@ -22,25 +21,5 @@ func TestBothNamesOfEd25519(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-func TestProofsWithBothNamesOfEd25519(t *testing.T) {
-	public, private, _ := ed25519.GenerateKey(nil)
-	_, other, _ := ed25519.GenerateKey(nil)
-	v := newVerifier(t, nil, nil, hsIssuer())
-	want := expectedProof{method: "GET", urls: []*url.URL{{Scheme: "https", Host: "api.example", Path: "/"}}}
-	claims := fmt.Sprintf(`{"jti":"a","htm":"GET","htu":"https://api.example/","iat":%d}`, v.config.Now().Unix())
-
-	for _, name := range edwardsNames {
-		read := func(key ed25519.PrivateKey, more string) error {
-			header := fmt.Sprintf(`{"alg":%q,"typ":"dpop+jwt","jwk":{"kty":"OKP","crv":"Ed25519","x":%q}%s}`,
-				name, b64(public), more)
-			_, err := v.readProof([]string{sign(t, name, key, header, claims)}, want)
-			return err
-		}
-		wantError(t, read(private, ""), nil)
-		wantError(t, read(other, ""), ErrProof)
-		wantError(t, read(private, `,"crit":["x"],"x":1`), ErrProof)
 	}
 }

@@ -89,9 +89,6 @@ var (
 // errKeysPending is the error for an unknown key while the issuer's keys are being fetched. The token may be valid.
 var errKeysPending = fmt.Errorf("%w: %w", ErrNotReady, ErrUnknownKey)
 
-// errStatusPending is the error for a token whose status list is unavailable.
-var errStatusPending = fmt.Errorf("%w: %w", ErrNotReady, ErrStatus)
-
 // Error reports which check rejected a token. It never contains the token or the value of a claim, so it is safe to
 // log and to show to the client. Its fields are:
 //   - Check, the failed check: "size", "form", "header", "key", "signature", "claims", "time", "revocation" ...;

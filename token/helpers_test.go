@@ -3,7 +3,6 @@ package token
 import (
 	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -40,6 +39,8 @@ var (
 	testRSAKey = tokentest.RSAKey
 	jwk        = tokentest.JWK
 	jwksOf     = tokentest.JWKS
+	sign       = tokentest.Sign
+	wantError  = tokentest.WantError
 )
 
 func b64(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }
@@ -51,17 +52,6 @@ func signHS(header, payload string) string {
 	sig, err := jwks.Algorithms["HS256"].Method.Sign(input, []byte(testSecret))
 	if err != nil {
 		panic(err)
-	}
-	return input + "." + b64(sig)
-}
-
-// sign is signHS for any algorithm and key.
-func sign(t testing.TB, alg string, key any, header, payload string) string {
-	t.Helper()
-	input := b64([]byte(header)) + "." + b64([]byte(payload))
-	sig, err := jwks.Algorithms[alg].Method.Sign(input, key)
-	if err != nil {
-		t.Fatal(err)
 	}
 	return input + "." + b64(sig)
 }
@@ -107,24 +97,6 @@ func newVerifier(t testing.TB, n *node, change func(*VerifierConfig), issuers ..
 	}
 	t.Cleanup(v.Close)
 	return v
-}
-
-// wantError fails unless err is an *Error that matches want. A nil want asks for
-// no error.
-func wantError(t testing.TB, err, want error) {
-	t.Helper()
-	if want == nil {
-		if err != nil {
-			t.Fatalf("refused: %v", err)
-		}
-		return
-	}
-	if !errors.Is(err, want) {
-		t.Fatalf("error is %v; want %v", err, want)
-	}
-	if _, ok := errors.AsType[*Error](err); !ok {
-		t.Fatalf("error is a %T; want an *Error", err)
-	}
 }
 
 func must[T any](v T, err error) T {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"rescind/internal/base/secret"
+	"rescind/token/internal/dpop"
 )
 
 // These are the values of TrustedIssuer.SenderConstrained. They select how to treat tokens that the cnf claim (RFC
@@ -147,10 +148,8 @@ func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h *
 	case c.Key == "":
 		return nil
 	}
-	_, err := v.verifyProof(ctx, h.Proofs, expectedProof{
-		issuer: t.Token.Issuer, key: c.Key, method: h.Method, urls: []*url.URL{h.URL},
-		accessToken: raw, nonce: t.needsNonce,
-	})
+	request := dpop.Request{Key: c.Key, Method: h.Method, URLs: []*url.URL{h.URL}, AccessToken: raw}
+	_, err := v.verifyProof(ctx, h.Proofs, expectedProof{request: request, issuer: t.Token.Issuer, nonce: t.needsNonce})
 	return err
 }
 

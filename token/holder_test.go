@@ -92,7 +92,7 @@ func TestAttackStolenBoundToken(t *testing.T) {
 		"with a forged signature":        r.get("DPoP", raw, nil, thief.ProofAs("dpop+jwt", r.holder, claims(raw))),
 		"with an access token as proof":  r.get("DPoP", raw, nil, r.holder.ProofAs("at+jwt", r.holder, claims(raw))),
 		"with a proof used before":       r.get("DPoP", raw, nil, used),
-		"with a giant proof":             r.get("DPoP", raw, nil, good+strings.Repeat("A", maxProofBytes)),
+		"with a giant proof":             r.get("DPoP", raw, nil, good+strings.Repeat("A", 4<<10)),
 		"bound to nothing that is known": r.get("Bearer", bound(map[string]any{"jwk": map[string]any{"kty": "EC"}}), nil),
 		"bound to an odd value":          r.get("Bearer", bound("key"), nil),
 		"bound to two things, one known": r.get("DPoP", twoThings, nil, r.holder.Proof(claims(twoThings))),

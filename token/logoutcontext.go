@@ -49,9 +49,9 @@ func (m *middleware) serveAdmitted(w http.ResponseWriter, r *http.Request, v *Ve
 	next.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// logoutContext holds a token as the result of NewContext does. It ends with its parent, or when its token is logged out
-// or its node refuses checks. It does nothing until the first call of Done or Err, so it costs a handler that never waits
-// no further allocation.
+// logoutContext holds a token as the result of NewContext does. It ends with its parent, or when its token is logged
+// out or its node refuses checks. It does nothing until the first call of Done or Err, so it costs a handler that never
+// waits no further allocation.
 type logoutContext struct {
 	secret.Named[logoutContext]
 

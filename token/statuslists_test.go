@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -19,13 +18,23 @@ import (
 	"rescind/internal/tokens/statuslist"
 	"rescind/token/internal/strict"
 	"rescind/token/internal/tokentest"
-	"rescind/token/jwks"
 )
 
 // listAt is a list in the tests' allowed place.
 const (
 	listPlace = "https://issuer.example/statuslists/"
 	listAt    = listPlace + "1"
+)
+
+// These are the limits of package statuslists, as a verifier's users meet them.
+const (
+	maxStatusLists      = 64
+	maxStatusFetches    = 8
+	maxStatusBytes      = 64 << 20
+	maxStatusTokenBytes = 8 << 20
+	maxListBytes        = 16 << 20
+	statusIdle          = time.Hour
+	statusMaxAge        = 24 * time.Hour
 )
 
 // listSite is a web server of status lists without a network.
@@ -143,46 +152,6 @@ func listTokenOf(l *statuslist.List, change func(claims map[string]string)) stri
 		}
 	}
 	return signHS(`{"alg":"HS256","typ":"statuslist+jwt"}`, "{"+strings.Join(members, ",")+"}")
-}
-
-// TestStatusListOfTheDraft verifies the draft's own Status List Token, with its
-// own key, and refers to entries of it.
-func TestStatusListOfTheDraft(t *testing.T) {
-	key := jwks.JWK{
-		Type: "EC", Curve: "P-256", KeyID: "12", Algorithm: "ES256", Use: "sig",
-		X: "I3HWm_0Ds1dPMI-IWmf4mBmH-YaeAVbPVu7vB27CxXo", Y: "6N_d5Elj9bs1htgV3okJKIdbHEpkgTmAluYKJemzn1M",
-	}
-	raw := strings.TrimSpace(string(must(os.ReadFile("../internal/tokens/statuslist/testdata/jwt"))))
-	const uri = "https://example.com/statuslists/1"
-	c := TrustedIssuer{
-		Issuer:      "https://example.com",
-		Algorithms:  []string{"ES256"},
-		JWKS:        jwksOf(key),
-		StatusLists: []string{uri},
-	}
-	offline := func(cfg *VerifierConfig) { cfg.HTTPClient = &http.Client{Transport: new(listSite)} }
-	v := newVerifier(t, nil, offline, c)
-	lists := v.trust.Load().issuers[c.Issuer].lists
-	held, err := lists.read(raw, uri, rescind.MillisOf(time.Unix(1686920170, 0)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if held.due != statusTTLMax || held.issued != 1686920170_000 {
-		t.Errorf("due after %v, issued at %v", held.due, held.issued)
-	}
-	for i, want := range []error{
-		ErrRevoked, nil, nil, ErrRevoked, ErrRevoked, ErrRevoked, nil, ErrRevoked, ErrRevoked, ErrRevoked, nil, nil,
-		nil, ErrRevoked, nil, ErrRevoked, ErrStatus,
-	} {
-		wantError(t, held.check(uint64(i)), want)
-	}
-	if _, err := lists.read(raw, uri, rescind.MillisOf(time.Unix(2291720170, 0).Add(time.Minute))); err == nil {
-		t.Error("it is accepted after its exp")
-	}
-	if _, err := lists.read(raw[:len(raw)-2]+"_g", uri, rescind.MillisOf(epoch)); err != nil &&
-		!errors.Is(err, ErrSignature) {
-		t.Error(err)
-	}
 }
 
 func TestStatusIsCheckedOnEveryUse(t *testing.T) {
@@ -365,12 +334,9 @@ func TestListThatNobodyRefersToIsForgotten(t *testing.T) {
 		if again := s.visits(""); again != n {
 			t.Errorf("%d more requests for a list that nobody refers to", again-n)
 		}
-		lists := v.trust.Load().issuers[testIssuer].lists
-		lists.mu.Lock()
-		if lists.count != 0 || lists.bytes != 0 {
-			t.Errorf("%d lists of %d bytes are kept", lists.count, lists.bytes)
+		if kept := v.Report().StatusSources()[0]; kept.Lists != 0 || kept.Bytes != 0 {
+			t.Errorf("%d lists of %d bytes are kept", kept.Lists, kept.Bytes)
 		}
-		lists.mu.Unlock()
 		_, err := v.Verify(raw)
 		wantError(t, err, ErrNotReady)
 		synctest.Wait()
@@ -563,4 +529,20 @@ func TestListThatDoesNotGoAsFarYet(t *testing.T) {
 		advance(2 * time.Hour) // what is at hand has expired
 		judge(beyond, ErrNotReady, 503)
 	})
+}
+
+// A list that is served from a file often ends in a newline.
+func TestListInWhiteSpace(t *testing.T) {
+	for _, around := range [][2]string{{"", "\n"}, {"", "\r\n"}, {"\n ", " \n\n"}, {"\uFEFF", "\r\n"}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := new(listSite)
+			s.serve(listAt, func() string { return around[0] + listToken(nil, nil) + around[1] })
+			v := listVerifier(t, s, io.Discard, func(c *TrustedIssuer) { c.StatusLists = []string{listAt} })
+			defer v.Close()
+			synctest.Wait()
+			if _, err := v.Verify(referring(listAt, 0)); err != nil {
+				t.Errorf("%q: %v", around, err)
+			}
+		})
+	}
 }

@@ -23,8 +23,8 @@
 // # What it costs
 //
 // A live session has no table, because its state is in its tokens. Its refreshes share one record, which holds the
-// generation of the last refresh token that was used. While the cluster has nodes that read no such counters, each
-// refresh adds one record instead.
+// generation of the last refresh token that was used. A wrapper that hides the node's counters makes each refresh add
+// a record instead; see [Issuer.Refresh].
 //
 // # Sources
 //

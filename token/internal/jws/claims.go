@@ -15,8 +15,8 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// Claims holds the claims that a verifier checks, as the token states them. Identifiers are kept byte for byte and never
-// normalised, so the NFC and NFD forms of a name are different identifiers.
+// Claims holds the claims that a verifier checks, as the token states them. Identifiers are kept byte for byte and
+// never normalised, so the NFC and NFD forms of a name are different identifiers.
 type Claims struct {
 	Iss, Sub, JTI, SID, ClientID, AZP string
 

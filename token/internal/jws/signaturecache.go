@@ -58,8 +58,8 @@ type signatureHash [16]byte
 // keySalt binds the entries of a SignatureCache to one issuer and one public key.
 type keySalt [sha256.Size]byte
 
-// Salts holds what binds the entries of a SignatureCache to one issuer and its present keys. It serves one cache, and is
-// safe for concurrent use.
+// Salts holds what binds the entries of a SignatureCache to one issuer and its present keys. It serves one cache, and
+// is safe for concurrent use.
 type Salts struct {
 	issuer string
 	last   atomic.Pointer[keySalts]
@@ -124,8 +124,8 @@ func (c *SignatureCache) Signer(of *Salts, set *jwks.Set, candidates []*jwks.Key
 	return nil
 }
 
-// Remember notes that key, a key of set, has verified raw. It does nothing if key is nil. expires is the token's exp, or
-// 0. Remember may drop the entries that expired at or before the result of cutoff.
+// Remember notes that key, a key of set, has verified raw. It does nothing if key is nil. expires is the token's exp,
+// or 0. Remember may drop the entries that expired at or before the result of cutoff.
 func (c *SignatureCache) Remember(
 	of *Salts, set *jwks.Set, key *jwks.Key, raw string, expires rescind.Millis, cutoff func() rescind.Millis,
 ) {
