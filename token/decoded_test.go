@@ -4,6 +4,8 @@ import (
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"sync"
 	"testing"
@@ -108,5 +110,23 @@ func TestDatesDecodeAsInGolangJWT(t *testing.T) {
 		if (err == nil) != (wantErr == nil) || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %v and %v, want %v and %v", date, got, err, want, wantErr)
 		}
+	}
+}
+
+func TestKnownTokenCostsARequestThreeAllocations(t *testing.T) {
+	type user struct {
+		Name string `json:"sub"`
+	}
+	protect := Middleware(newVerifier(t, nil, nil, hsIssuer()))
+	handler := protect(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if got := must(ClaimsFrom[user](r.Context())); got.Name != "alice" {
+			t.Errorf("got the user %q, want alice", got.Name)
+		}
+	}))
+
+	w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
+	r.Header.Set("Authorization", "Bearer "+signHS(hsHeader, payload("")))
+	if allocs := testing.AllocsPerRun(100, func() { handler.ServeHTTP(w, r) }); allocs != 3 || w.Code != http.StatusOK {
+		t.Errorf("got %v allocations and status %d, want the token, the context and the request, and 200", allocs, w.Code)
 	}
 }
