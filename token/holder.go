@@ -5,14 +5,12 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/base64"
-	"encoding/json/jsontext"
-	"encoding/json/v2"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"rescind/internal/base/secret"
-	"rescind/token/internal/strict"
+	"rescind/token/internal/dpop"
 )
 
 // These are the values of TrustedIssuer.SenderConstrained. They select how to treat tokens that the cnf claim (RFC
@@ -53,17 +51,20 @@ type Holder struct {
 	Elsewhere bool
 }
 
-// holderOf returns the Holder for r. It allocates the URL only if r has a proof to compare it with.
+// holderOf returns the Holder for r. It looks for a proof only with the scheme DPoP, without which none counts.
 func holderOf(r *http.Request) Holder {
-	h := Holder{Proofs: r.Header["Dpop"], Method: r.Method, Certificate: peerCertificate(r.TLS)}
+	h := Holder{Method: r.Method, Certificate: peerCertificate(r.TLS)}
 	if values := r.Header["Authorization"]; len(values) > 0 {
 		h.Scheme, _, _ = strings.Cut(values[0], " ")
 	}
-	if len(h.Proofs) > 0 {
+	if h.isDPoP() {
+		h.Proofs = r.Header["Dpop"]
 		h.URL = targetOf(r)
 	}
 	return h
 }
+
+func (h *Holder) isDPoP() bool { return strings.EqualFold(h.Scheme, "DPoP") }
 
 func targetOf(r *http.Request) *url.URL {
 	return &url.URL{Host: r.Host, Path: r.URL.Path, RawPath: r.URL.RawPath}
@@ -76,36 +77,8 @@ func peerCertificate(s *tls.ConnectionState) []byte {
 	return s.PeerCertificates[0].Raw
 }
 
-// confirmation holds the members of the cnf claim, which names the key or certificate that a token is bound to.
-type confirmation struct {
-	Key         string `json:"jkt"`      // thumbprint of a public key (RFC 7638)
-	Certificate string `json:"x5t#S256"` // thumbprint of a certificate
-
-	// Others holds the confirmation methods that the verifier does not support, such as jwk of RFC 7800.
-	Others jsontext.Value `json:",embed"`
-}
-
-// readConfirmation returns nil for a token that is not bound.
-func readConfirmation(dec *jsontext.Decoder) (*confirmation, error) {
-	if dec.PeekKind() == 'n' {
-		return nil, strict.Skip(dec) // null counts as absent
-	}
-	raw, err := dec.ReadValue()
-	if err != nil {
-		return nil, strict.ErrJSON
-	}
-	c := new(confirmation)
-	if json.Unmarshal(raw, c) != nil {
-		return new(confirmation), nil // no proof can match an empty confirmation
-	}
-	return c, nil
-}
-
-// needsProof reports whether the token is bound to a key.
-func (c *confirmation) needsProof() bool { return c != nil && c.Key != "" }
-
 // NeedsProof reports whether the token is bound to a key and so requires a DPoP proof.
-func (v *Verified) NeedsProof() bool { return v.confirmation.needsProof() }
+func (v *Verified) NeedsProof() bool { return v.BoundKey() != "" }
 
 // BoundKey returns the thumbprint (RFC 7638) of the key to which the token is bound, or "".
 func (v *Verified) BoundKey() string {
@@ -133,7 +106,7 @@ func (v *Verifier) verifyHeld(
 	if err != nil || h.Elsewhere {
 		return verified, err
 	}
-	if err := v.checkHolder(ctx, raw, verified, h); err != nil {
+	if err := v.checkHolder(ctx, raw, verified, &h); err != nil {
 		return nil, err
 	}
 	return verified, nil
@@ -144,7 +117,7 @@ func refuseHolder(reason string) error { return refuse(ErrHolder, "holder", reas
 func refuseProof(reason string) error { return refuse(ErrProof, "holder", reason) }
 
 // checkBindingPolicy rejects a bound token if its binding is required but will not be checked.
-func (a *signedToken) checkBindingPolicy(r verifyOptions) error {
+func (a *signedToken) checkBindingPolicy(r *verifyOptions) error {
 	switch {
 	case a.confirmation == nil || r.anyHolder || a.issuer.SenderConstrained == BoundIgnore:
 		return nil
@@ -157,12 +130,12 @@ func (a *signedToken) checkBindingPolicy(r verifyOptions) error {
 }
 
 // checkHolder verifies the binding of a token that has passed checkBindingPolicy.
-func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h Holder) error {
-	c, asDPoP := t.confirmation, strings.EqualFold(h.Scheme, "DPoP")
+func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h *Holder) error {
+	c, asDPoP := t.confirmation, h.isDPoP()
 	switch {
 	case t.holderIgnored:
 		return nil
-	case asDPoP && !c.needsProof():
+	case asDPoP && !t.NeedsProof():
 		return refuseProof("the token is not bound to a key: send it as Authorization: Bearer")
 	case c == nil:
 		return nil
@@ -175,10 +148,8 @@ func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h H
 	case c.Key == "":
 		return nil
 	}
-	_, err := v.verifyProof(ctx, h.Proofs, expectedProof{
-		issuer: t.Token.Issuer, key: c.Key, method: h.Method, urls: []*url.URL{h.URL},
-		accessToken: raw, nonce: t.needsNonce,
-	})
+	request := dpop.Request{Key: c.Key, Method: h.Method, URLs: []*url.URL{h.URL}, AccessToken: raw}
+	_, err := v.verifyProof(ctx, h.Proofs, expectedProof{request: request, issuer: t.Token.Issuer, nonce: t.needsNonce})
 	return err
 }
 
