@@ -36,7 +36,8 @@ type Revocation struct {
 	Narrowed bool
 
 	// Purpose is for Rescind's own packages, which set it on records that are no logout, such as those of a refresh. A
-	// wrapper of a node must pass it on. Leave it zero, or the call may return before all nodes refuse the token.
+	// wrapper of a node must pass it on. Leave it zero, or the call may return before the record is stored, or
+	// before all nodes refuse the token.
 	Purpose uint8 `json:"-"`
 }
 

@@ -51,7 +51,7 @@ func (s *recordSet) addForIssuer(ctx context.Context, r rescind.Record, by submi
 ) {
 	p, administrator := s.state.currentPolicy(), rescind.ByAdministrator(ctx)
 	limit := p.MaxRevocations * p.IssuerShare / 100
-	if by.purpose == nodeapi.ForRotation {
+	if nodeapi.IsRotation(by.purpose) {
 		if !s.replica.AdmitsRotation(r, s.set.Free()) {
 			return r, false, replica.ErrRotationShare
 		}

@@ -58,6 +58,7 @@ type logoutContext struct {
 	// Fiber's adaptor copies a context's values by reflection. It finds the parent and the token by the names of these
 	// three fields, which are those of package context.
 	context.Context
+	//lint:ignore U1000 Only that reflection reads the field.
 	key contextKey
 	val *Verified
 

@@ -100,7 +100,7 @@ func TestRotationsCounterIsStoredWithoutItsMainRecord(t *testing.T) {
 		reader := open(t, d)
 
 		key := rescind.Key{Scope: rescind.ScopeSID, Issuer: "app", ID: rescind.DerivedIDPrefix + rand.Text()}
-		counter := rescind.Revocation{Key: key, Counter: 1, Purpose: nodeapi.ForRotation}
+		counter := rescind.Revocation{Key: key, Counter: 1, Purpose: nodeapi.BeforeRotation}
 		must(r.Revoke(t.Context(), counter, rescind.AckLocal))(t)
 		fixtures.Eventually(t, "the counter is in the database", func() bool {
 			return nodeapi.CounterReached(reader.Node, key, 1)

@@ -60,7 +60,7 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 			return rescind.Receipt{}, err
 		}
 	}
-	if rev.Purpose == nodeapi.ForRotation && !n.replica.AdmitsRotation(record, n.FreeCapacity()) {
+	if nodeapi.IsRotation(rev.Purpose) && !n.replica.AdmitsRotation(record, n.FreeCapacity()) {
 		return rescind.Receipt{}, replica.ErrRotationShare
 	}
 	w := &follow.Write{Record: record, Administrator: rescind.ByAdministrator(ctx), Ack: n.replica.Ack(ack)}

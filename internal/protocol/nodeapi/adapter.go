@@ -118,7 +118,8 @@ func (a *Adapter) Missing() (methods []string) {
 func (a *Adapter) WarnOfMissing(log *slog.Logger, node any) {
 	if missing := a.Missing(); missing != nil {
 		log.Warn("the node lacks optional methods, which weakens checks and logouts; if it is a wrapper, embed the "+
-			"node's own type, such as *cluster.Node, and not an interface", "type", fmt.Sprintf("%T", node), "missing", missing)
+			"node's own type, such as *cluster.Node, and not an interface; hide none of its methods by a field or "+
+			"another signature", "type", fmt.Sprintf("%T", node), "missing", missing)
 	}
 }
 

@@ -20,10 +20,16 @@ const (
 	ForRefresh
 
 	// ForRotation is ForRefresh for a guard's Rotate, which succeeds without its records if it must. A node therefore
-	// keeps those records out of the last quarter of its list, which logouts need. With rescind.AckLocal, a member
-	// returns once the record is in effect, and stores it in one commit with the next record.
+	// keeps those records out of the last quarter of its list, which logouts need.
 	ForRotation
+
+	// BeforeRotation is ForRotation for the counters that precede a rotation's main record. A member returns once such a
+	// record is in effect, and stores it in one commit with the next record.
+	BeforeRotation
 )
+
+// IsRotation reports whether a guard's Rotate writes the records with this purpose.
+func IsRotation(p Purpose) bool { return p == ForRotation || p == BeforeRotation }
 
 type urgentUseKey struct{}
 
