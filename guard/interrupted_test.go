@@ -150,6 +150,11 @@ func interruptAll(t *testing.T, protocol string, refusal int) {
 	mux := http.NewServeMux()
 	send := serveOver(t, protocol, mux)
 
+	// HTTP/2 needs its connection first. Otherwise each request dials one, and the client closes some that are in use.
+	if got := send("GET", "/", raw); got.status != http.StatusNotFound {
+		t.Fatalf("the first request gives %v", got)
+	}
+
 	var waiting, clients sync.WaitGroup
 	for guarding, protect := range guardings(g) {
 		for outside, s := range surroundings {

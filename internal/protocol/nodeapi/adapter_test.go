@@ -60,3 +60,17 @@ func TestAPlainCheckerKnowsTheTimeWhileItIsReady(t *testing.T) {
 		}
 	}
 }
+
+// suspendsEverybody is a wrapper whose SuspendedUntil would also answer for a token without a user.
+type suspendsEverybody struct{ *rescindtest.Node }
+
+func (suspendsEverybody) SuspendedUntil(_, _ string) (time.Time, bool) { return time.Now(), true }
+
+func TestATokenWithoutAUserIsNotSuspended(t *testing.T) {
+	a := nodeapi.Adapt(suspendsEverybody{rescindtest.NewNode(time.Now)})
+	for subject, want := range map[string]bool{"ada": true, "": false} {
+		if _, isSuspended := a.SuspendedUntil("app", subject); isSuspended != want {
+			t.Errorf("the subject %q is suspended: %t, want %t", subject, isSuspended, want)
+		}
+	}
+}
