@@ -37,10 +37,14 @@ func Open(cfg Config, dir durable.Disk, member store.Member) store.Store {
 	base := disks{cfg: cfg, member: member}
 	if len(cfg.Members) > 0 {
 		named := &namedDisks{disks: base, dir: dir}
-		s.WriteMode, s.Agreement, s.Quorum = store.ModeNamedDisks, named, named
+		s.WriteMode = store.ModeNamedDisks
+		s.Agreement = named
+		s.Quorum = named
 	} else {
 		open := newOpenDisks(base)
-		s.WriteMode, s.Agreement, s.Quorum = store.ModeDisks, open, open
+		s.WriteMode = store.ModeDisks
+		s.Agreement = open
+		s.Quorum = open
 	}
 	return s
 }
