@@ -31,7 +31,9 @@ func (o *otherStore) refuses(now time.Duration, m Message, fresh bool, cfg *Conf
 		return false
 	}
 	if fresh {
-		o.name, o.isNamed, o.seenAt = b.Name, b.MemberConfig != nil || cfg.Members != nil, now
+		o.name = b.Name
+		o.isNamed = b.MemberConfig != nil || cfg.Members != nil
+		o.seenAt = now
 		if b.ListStart != 0 {
 			o.listSeenAt = now
 		}

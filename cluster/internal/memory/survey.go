@@ -96,6 +96,8 @@ func (s *surveyor) take(ctx context.Context, r *surveyRequest) (survey gossip.Su
 		survey = s.member.Memberlist().Survey(ctx, r.reached, r.missing)
 	}
 	nats.Wait()
-	survey.At, survey.HasNATS, survey.NATSError = r.at, s.member.NATS() != nil, natsError
+	survey.At = r.at
+	survey.HasNATS = s.member.NATS() != nil
+	survey.NATSError = natsError
 	return survey
 }
