@@ -145,6 +145,9 @@ func claimedCounter(
 }
 
 // commit records p as the token's first use in the set and in the storage, or fails if the token is already used.
+//
+// commit waits for the storage even if a claim has already decided the use. Not waiting would save a round trip, but
+// other replicas would accept the used token for longer.
 func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 	if err := o.accept(ctx, p); err != nil {
 		return err

@@ -19,6 +19,14 @@ func (r Revocations) Total() (total int) {
 // Revocations counts what is revoked at now, whereas [Set.Len] counts records. It leaves out the records whose role is
 // not recordfmt.Deed. A subject counts once if it is logged out, suspended or both.
 //
+// The set sees only a record's digest, scope and times, so it miscounts these actions:
+//
+//   - The revocation of a jti up to a time does not count. That is also how the server's issuer ends a user's other
+//     sessions, or those at one client.
+//   - The logout of a token with an entry in a published status list counts as one more jti. So does a provider's
+//     message, whose record prevents its replay.
+//   - A DPoP proof counts as the use of a one-time token, and a forced refresh as the logout of a user.
+//
 // Its cost does not depend on the size of the set, except for the first call after [Set.AssignRole].
 func (s *Set) Revocations(now rescind.Millis) (all Revocations) {
 	for shard := range uint64(numShards) {
