@@ -87,6 +87,8 @@ followers:
   secret: ""
   replicas: 2 # the minimum, if autoscaling is enabled
   port: 7947 # the port on which members serve followers
+  # If you deploy with "helm template", turning this on resets the number of followers. To keep it, first remove
+  # replicas with "kubectl apply edit-last-applied deployment/RELEASE-rescind-follower".
   autoscaling: {enabled: false, maxReplicas: 50, cpuPercent: 70}
   podDisruptionBudget: {maxUnavailable: 1} # a number or a percentage; podDisruptionBudget.enabled covers this one too
   clients: [] # NetworkPolicy peers that may also follow the members, at the Service RELEASE-rescind-parents
