@@ -36,7 +36,7 @@ func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ac
 // Reinstate lifts the suspension of a subject. It waits for the same acknowledgements and returns the same errors as
 // Revoke. Tokens that were issued up to the receipt's IssuedBefore stay refused. If the subject is not suspended,
 // Reinstate revokes no token, and the receipt has a warning. Its record is then kept only while an earlier suspension
-// may still arrive; see docs/library/bans.md.
+// may still arrive; see docs/reference/revocation-rules.md.
 func (n *Node) Reinstate(ctx context.Context, r rescind.Reinstatement, ack rescind.Ack) (rescind.Receipt, error) {
 	var receipt rescind.Receipt
 	request, err := n.replica.Reinstatement(r, ack, n.cfg.Now())
@@ -94,6 +94,9 @@ var errTooManyProvisional = fmt.Errorf("%w for reinstatements of subjects that a
 	"kept for logouts; such records expire after %v", rescind.ErrFull, recordfmt.LiftUnknownRetention)
 
 // decide carries out a suspension or a reinstatement. The resulting records count towards the given issuer's quota.
+//
+// A request is dated by its arrival at the first node. If a proxy has held it while that node was frozen, it can win
+// over a decision that was made meanwhile, even if its caller has given up.
 func (s *suspender) decide(
 	ctx context.Context, issuer string, request recordfmt.Decision, ack rescind.Ack,
 ) (rescind.Receipt, error) {

@@ -64,6 +64,8 @@ func (f finder) Find(raw string) (sessiontoken.Session, error) {
 // RevocationWithoutRow needs a record only for the access tokens, because the session cannot refresh. A repeat gets the
 // expiry of the first record. A repeat does not count towards the quota, so it must not keep that record in the list
 // for longer.
+//
+// If a restore brings the row back, the session can refresh again once that record has expired.
 func (f finder) RevocationWithoutRow(id string) (rescind.Revocation, error) {
 	revocation := f.revocationOf(id)
 	if until := f.revokedUntil(id); until.Time().After(time.Now()) {

@@ -1,4 +1,14 @@
 // Package exchange is the recipe of docs/reference/existing-logins.md, which turns old refresh tokens into sessions.
+//
+// Copy these four files:
+//
+//   - exchange.go: call Refresh from your present refresh route.
+//   - old.go: set App.CheckOld to CheckJWT or CheckRow. Adapt the query to your table. MySQL's driver needs
+//     parseTime=true for it.
+//   - logout.go: keep your present logout route, and call Logout there, before the route deletes any row of yours. The
+//     guard's own logout would end an old token, but not the session for which that token was exchanged.
+//   - others.go: to make "sign out others" end the devices with old tokens too, serve that route yourself. Pass
+//     EndOthers the field Token of the verified access token.
 package exchange
 
 import (

@@ -12,6 +12,9 @@ import (
 // But replicas on different machines can advertise the same address, as on Docker's default bridge. They then keep
 // writing their rows in turn, and a replica of a small fleet does so as soon as it sees a new one. So an address has a
 // successor only if one replica has written there last, and no other has written since that one appeared.
+//
+// The older replica can still be mistaken for a predecessor until it has renewed its registration twice, and while it
+// is frozen or lacks the database.
 
 // Succeeded returns the origins of the peers whose address a successor has taken, which may be this replica. The list
 // holds every logout that those peers have confirmed.
