@@ -29,6 +29,9 @@ func AcceptStale() Option {
 // regardless of the node's policy. Use it on routes where a missed logout is most costly. A revoked token still
 // fails with ErrRevoked. A healthy node then keeps its staleness below about 500 ms, so a lower limit rejects many
 // requests. 0 means no limit.
+//
+// Above five replicas in memory, a limit below 10 s must first speed the heartbeats up. The first such requests can
+// get 503 for half a second, unless checks.max-staleness is 9 s or less.
 func MaxStaleness(max time.Duration) Option {
 	return func(m *middleware) { m.fresh.MaxStaleness = max }
 }
