@@ -28,8 +28,9 @@ type Registry interface {
 
 	// Registered reads which other replicas are registered now. A logout waits for them.
 	//
-	// A logout calls Registered after its commit. Listing the replicas inside the append would save a round trip. But it
-	// would miss a replica that registers between that statement's snapshot and its commit, which would accept the token.
+	// A logout calls Registered after its commit. Listing the replicas inside the append would save a round trip. But
+	// it would miss a replica that registers between that statement's snapshot and its commit, and that replica would
+	// accept the token.
 	Registered(ctx context.Context) (_ []gossip.Origin, isComplete bool)
 
 	// NoteLate takes those of the registered replicas that have not acknowledged a logout in time. It returns the ones
