@@ -3,6 +3,7 @@ package config
 import (
 	"crypto/sha256"
 	"fmt"
+	"reflect"
 	"slices"
 )
 
@@ -27,12 +28,15 @@ func (c *Config) CheckNotEmptied(next *Config) error {
 func (c *Config) differences(other *Config) (differing []setting) {
 	theirs := other.settings()
 	for i, s := range c.settings() {
-		if written(s.show()) != written(theirs[i].show()) {
+		if !isWrittenAlike(s.show(), theirs[i].show()) {
 			differing = append(differing, s)
 		}
 	}
 	return differing
 }
+
+// isWrittenAlike reports whether two values have the same YAML. Most are equal, which is far cheaper to find out.
+func isWrittenAlike(a, b any) bool { return reflect.DeepEqual(a, b) || written(a) == written(b) }
 
 // Changed returns the keys of the settings in which next differs from c.
 func (c *Config) Changed(next *Config) (keys []string) {

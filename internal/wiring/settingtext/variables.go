@@ -24,10 +24,10 @@ const ConfigKey = "config"
 //go:embed keys.txt
 var keyList string
 
+var toUnderscores = strings.NewReplacer(".", "_", "-", "_")
+
 // Variable returns the environment variable of key.
-func Variable(key string) string {
-	return Prefix + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(key))
-}
+func Variable(key string) string { return Prefix + strings.ToUpper(toUnderscores.Replace(key)) }
 
 // Variables returns the names of all environment variables that hold settings.
 func Variables() []string {
