@@ -127,7 +127,7 @@ func unseen([identity.PublicSize]byte, []byte, [identity.SigSize]byte) bool { re
 
 // signedAs makes member i the sender of m, with a proof that unseen accepts.
 func signedAs(m gossip.Message, i int) gossip.Message {
-	m.From, m.Proof = origin(i), &gossip.Proof{Public: keyOf(i, 0).Public()}
+	m.From, m.Proof = origin(i), &gossip.Proof{Public: firstKeys[i].Public()}
 	return m
 }
 

@@ -202,15 +202,15 @@ func keyOf(i, dataDir int) identity.Key {
 	return identity.Of([identity.SeedSize]byte{byte(i), byte(dataDir), byte(dataDir >> 8)})
 }
 
-// firstOrigins holds the origin of each node's first data directory.
-var firstOrigins = func() (origins [256]gossip.Origin) {
-	for i := range origins {
-		origins[i] = gossip.Origin(keyOf(i, 0).Origin())
+// firstKeys holds the key of each node's first data directory, because deriving a key is slow.
+var firstKeys = func() (keys [256]identity.Key) {
+	for i := range keys {
+		keys[i] = keyOf(i, 0)
 	}
-	return origins
+	return keys
 }()
 
-func origin(i int) gossip.Origin { return firstOrigins[i] }
+func origin(i int) gossip.Origin { return gossip.Origin(firstKeys[i].Origin()) }
 
 // New creates a simulation and starts its nodes.
 func New(seed uint64, opt Options) *Sim {
@@ -227,7 +227,7 @@ func New(seed uint64, opt Options) *Sim {
 	}
 	for i := range opt.Nodes {
 		n := &node{
-			index: i, key: keyOf(i, 0), origin: origin(i), name: fmt.Sprint("n", i), disk: emptyDisk(),
+			index: i, key: firstKeys[i], origin: origin(i), name: fmt.Sprint("n", i), disk: emptyDisk(),
 			slow:       s.rng.Float64() < opt.Slow,
 			rolledBack: map[gossip.Origin]gossip.Position{},
 		}

@@ -3,7 +3,6 @@ package gossiptest
 import (
 	"flag"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -41,7 +40,6 @@ func seedsFrom(first uint64, n int) []uint64 {
 
 // runSeeds runs one simulation for each seed, using all processors.
 func runSeeds(t *testing.T, run []uint64, day func(seed uint64) Options) {
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // Runs are short and allocate heavily.
 	var next, failed atomic.Int64
 	var running sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
