@@ -35,7 +35,7 @@ func TestBucketsStayWhereTheyAre(t *testing.T) {
 	t.Parallel()
 	url, expires := serverIn(t, "leaf").ClientURL(), rescind.MillisOf(time.Now().Add(time.Hour))
 	use := rescind.Use{At: rescind.MillisOf(time.Now()), Node: 1}
-	if out, err := claim(t, openStore(t, url, 2, 1), digest(1), use, expires); err != nil || !out.Won {
+	if out, err := claim(t, openStore(t, url, 2), digest(1), use, expires); err != nil || !out.Won {
 		t.Fatalf("the first claim: %+v, %v", out, err)
 	}
 	after, err := Open(Config{
@@ -53,7 +53,7 @@ func TestBucketsStayWhereTheyAre(t *testing.T) {
 // TestBucketIsAKeyValueBucket compares a new bucket with the one that released versions create.
 func TestBucketIsAKeyValueBucket(t *testing.T) {
 	t.Parallel()
-	s := openStore(t, serverIn(t, "").ClientURL(), 1, 1)
+	s := openStore(t, serverIn(t, "").ClientURL(), 1)
 	if err := patiently(func() error { return s.Probe(t.Context()) }); err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func TestBucketIsAKeyValueBucket(t *testing.T) {
 // TestLostAnswerMayHaveConsumed checks that a claim whose answer is lost does not report the token as unused.
 func TestLostAnswerMayHaveConsumed(t *testing.T) {
 	t.Parallel()
-	s := openStore(t, serverIn(t, "").ClientURL(), 1, 1)
+	s := openStore(t, serverIn(t, "").ClientURL(), 1)
 	if err := patiently(func() error { return s.Probe(t.Context()) }); err != nil {
 		t.Fatal(err)
 	}

@@ -14,10 +14,10 @@ import (
 func TestAnotherKeyIsRefused(t *testing.T) {
 	t.Parallel()
 	url := single(t, "one").ClientURL()
-	if _, err := claim(t, openStore(t, url, 4, 1), digest(1), use(1), in(time.Hour)); err != nil {
+	if _, err := claim(t, openStore(t, url, 4), digest(1), use(1), in(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	other := openStore(t, url, 4, 1)
+	other := openStore(t, url, 4)
 	other.cfg.KeyCheck[0]++
 	wantRefusal(t, other, "another cluster key")
 }
@@ -31,7 +31,7 @@ func TestUnknownFormatsAreRefused(t *testing.T) {
 		`{}`:                           "damaged",
 		`not JSON`:                     "damaged",
 	} {
-		store := openStore(t, url, 4, 1)
+		store := openStore(t, url, 4)
 		first, err := store.open(t.Context(), 0)
 		if err == nil {
 			_, err = first.PutString(t.Context(), formatKey, value)
@@ -74,7 +74,7 @@ func TestUnversionedBuckets(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			url := single(t, "one").ClientURL()
-			store, began := openStore(t, url, 4, 1), time.Now()
+			store, began := openStore(t, url, 4), time.Now()
 			store.cfg.Now = func() time.Time { return began }
 			store.cfg.Knows = func(rescind.Digest) bool { return c.known }
 			for i, claim := range c.claims {
@@ -88,7 +88,7 @@ func TestUnversionedBuckets(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			for _, s := range []*Store{store, openStore(t, url, 4, 1)} { // the second one reads the stored result
+			for _, s := range []*Store{store, openStore(t, url, 4)} { // the second one reads the stored result
 				until, err := s.LegacyUntil(t.Context())
 				late := until.Time().Sub(began.Add(c.want))
 				if err != nil || (until == 0) != (c.want == 0) || until != 0 && (late < 0 || late > 2*claimTimeout) {

@@ -90,7 +90,7 @@ func TestRights(t *testing.T) {
 			t.Fatal("the server does not start")
 		}
 		url := strings.Replace(s.ClientURL(), "nats://", "nats://node:secret@", 1)
-		first, second := openStore(t, url, 2, 1), openStore(t, url, 2, 1)
+		first, second := openStore(t, url, 2), openStore(t, url, 2)
 		defer first.Close()
 		defer second.Close()
 		for n := range 16 { // in both buckets

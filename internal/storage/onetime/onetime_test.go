@@ -19,7 +19,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(4) // These tests mostly wait for elections and timeouts.
+	fixtures.RunInParallel(4) // These tests mostly wait for timeouts.
 	goleak.VerifyTestMain(m, natstest.Leftovers...)
 }
 
@@ -60,7 +60,7 @@ func TestOneClaimWins(t *testing.T) {
 	s := single(t, "one")
 	var stores []*Store
 	for range 3 {
-		stores = append(stores, openStore(t, s.ClientURL(), 3, 1))
+		stores = append(stores, openStore(t, s.ClientURL(), 3))
 	}
 	for token := range 30 {
 		var wg sync.WaitGroup
@@ -115,10 +115,10 @@ func TestServersThatMayNotSyncAreRefused(t *testing.T) {
 // different places: the second is refused.
 func TestBucketsMustAgree(t *testing.T) {
 	s := single(t, "one")
-	if _, err := claim(t, openStore(t, s.ClientURL(), 4, 1), digest(1), use(1), in(time.Hour)); err != nil {
+	if _, err := claim(t, openStore(t, s.ClientURL(), 4), digest(1), use(1), in(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	_, err := claim(t, openStore(t, s.ClientURL(), 5, 1), digest(2), use(1), in(time.Hour))
+	_, err := claim(t, openStore(t, s.ClientURL(), 5), digest(2), use(1), in(time.Hour))
 	if !errors.Is(err, rescind.ErrUndecided) || !errors.Is(err, ErrWrongBucket) {
 		t.Errorf("error is %v", err)
 	}
@@ -127,7 +127,7 @@ func TestBucketsMustAgree(t *testing.T) {
 // The NATS client closes its connection for good after some errors. The store goes on with a new one.
 func TestClosedConnectionIsReplaced(t *testing.T) {
 	t.Parallel()
-	store := openStore(t, single(t, "one").ClientURL(), 1, 1)
+	store := openStore(t, single(t, "one").ClientURL(), 1)
 	if _, err := claim(t, store, digest(1), use(1), in(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
@@ -142,7 +142,7 @@ func TestClosedConnectionIsReplaced(t *testing.T) {
 // that by much.
 func TestKeysOutliveTheirTokens(t *testing.T) {
 	s := single(t, "one")
-	store := openStore(t, s.ClientURL(), 1, 1)
+	store := openStore(t, s.ClientURL(), 1)
 	now := time.Now()
 	store.cfg.Now = func() time.Time { return now }
 	if _, err := claim(t, store, digest(1), use(1), rescind.MillisOf(now.Add(time.Minute))); err != nil {
@@ -169,7 +169,7 @@ func TestKeysOutliveTheirTokens(t *testing.T) {
 // nonce.
 func TestLostAnswerIsSettled(t *testing.T) {
 	s := single(t, "one")
-	store := openStore(t, s.ClientURL(), 1, 1)
+	store := openStore(t, s.ClientURL(), 1)
 	mine := newClaim(use(1))
 	kv, err := store.bucket(t.Context(), digest(1))
 	if err != nil {

@@ -1,7 +1,6 @@
 package onetime
 
 import (
-	"cmp"
 	"errors"
 	"testing"
 
@@ -11,11 +10,11 @@ import (
 
 const deadline = fixtures.Patience
 
-// openStore opens a client of url, with three replicas.
-func openStore(t testing.TB, url string, buckets, replicas int) *Store {
+// openStore opens a client of the single server at url.
+func openStore(t testing.TB, url string, buckets int) *Store {
 	t.Helper()
 	s, err := Open(Config{
-		Cluster: "test", URL: url, Buckets: buckets, Replicas: cmp.Or(replicas, 1), DangerouslyAssumeSync: true,
+		Cluster: "test", URL: url, Buckets: buckets, Replicas: 1, DangerouslyAssumeSync: true,
 		Logger: quiet,
 	})
 	if err != nil {

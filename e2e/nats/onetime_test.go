@@ -1,8 +1,9 @@
-package onetime
+package nats_test
 
 import (
 	"context"
 	"flag"
+	"log/slog"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -10,7 +11,10 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"rescind"
 	"rescind/internal/base/retry"
+	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/storage/onetime"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
@@ -65,11 +69,15 @@ type history struct {
 	count [3]int
 }
 
-func (h *history) claim(s *Store, client, token int) outcome {
+func (h *history) claim(s *onetime.Store, client, token int) outcome {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
+	digest := recordfmt.MakeDigest(rescind.ScopeJTI, uint64(token+1)*0x9e3779b97f4a7c15, uint64(token))
+	use := rescind.Use{At: rescind.MillisOf(time.Now()), Node: uint32(client)}
+	expires := rescind.MillisOf(time.Now().Add(time.Hour))
+
 	call := time.Since(h.start)
-	got, err := s.Claim(ctx, digest(token), use(client), in(time.Hour))
+	got, err := s.Claim(ctx, digest, use, expires)
 	out, back := lost, time.Since(h.start)
 	switch {
 	case err != nil:
@@ -100,9 +108,9 @@ func TestNeverTwoWinners(t *testing.T) {
 	t.Logf("-onetime.seed %d", seed)
 	c := natstest.NewTrio(t)
 	const clients = 6
-	stores := make([]*Store, clients)
+	stores := make([]*onetime.Store, clients)
 	for i := range stores {
-		stores[i] = openStore(t, c.URLs(i%3), 2, 3)
+		stores[i] = openBuckets(t, c.URLs(i%3), 2)
 	}
 	h := &history{start: time.Now()}
 	fixtures.Eventually(t, "the buckets", func() bool {
@@ -196,9 +204,9 @@ func TestNoQuorumNoWinner(t *testing.T) {
 	}
 	t.Parallel()
 	c := natstest.NewTrio(t)
-	all := openStore(t, c.URLs(0), 1, 3)
-	alone := openStore(t, all.cfg.URL[:len("nats://127.0.0.1:00000")], 1, 3)
-	others := openStore(t, c.URLs(1)[:2*len("nats://127.0.0.1:00000")+1], 1, 3)
+	all := openBuckets(t, c.URLs(0), 1)
+	alone := openBuckets(t, c.URLs(0)[:len("nats://127.0.0.1:00000")], 1)
+	others := openBuckets(t, c.URLs(1)[:2*len("nats://127.0.0.1:00000")+1], 1)
 	h := &history{start: time.Now()}
 	fixtures.Eventually(t, "the bucket", func() bool { return h.claim(all, 0, 0) != unknown })
 	fixtures.Eventually(t, "the same bucket elsewhere", func() bool {
@@ -213,7 +221,7 @@ func TestNoQuorumNoWinner(t *testing.T) {
 	c.Kill(1)
 	var claims sync.WaitGroup // Each claim waits for its timeout.
 	for token := 10; token < 13; token++ {
-		for client, s := range map[int]*Store{1: others, 2: alone} {
+		for client, s := range map[int]*onetime.Store{1: others, 2: alone} {
 			claims.Go(func() {
 				if h.claim(s, client, token) == won {
 					t.Error("somebody won without a majority")
@@ -228,4 +236,18 @@ func TestNoQuorumNoWinner(t *testing.T) {
 	if porcupine.CheckOperations(firstUse.ToModel(), h.ops) != true {
 		t.Error("the history is not linearizable")
 	}
+}
+
+// openBuckets opens a client of the servers at url. Each bucket has three replicas.
+func openBuckets(t *testing.T, url string, buckets int) *onetime.Store {
+	t.Helper()
+	s, err := onetime.Open(onetime.Config{
+		Cluster: "test", URL: url, Buckets: buckets, Replicas: 3, DangerouslyAssumeSync: true,
+		Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.Close)
+	return s
 }
