@@ -1,4 +1,4 @@
-package access_test
+package httpapi_test
 
 import (
 	"net/http"

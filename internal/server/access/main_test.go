@@ -1,9 +1,0 @@
-package access_test
-
-import (
-	"testing"
-
-	"rescind/internal/testing/apitest"
-)
-
-func TestMain(m *testing.M) { apitest.Main(m) }
