@@ -71,6 +71,7 @@ func (n fleetNode) Revoke(ctx context.Context, r rescind.Revocation, ack rescind
 }
 
 func TestReceiptNamesNoReplica(t *testing.T) {
+	t.Parallel()
 	for status, err := range map[int]error{200: nil, 202: rescind.ErrUnconfirmed} {
 		g, log := loggingGuard(t, fleetNode{Node: rescindtest.NewNode(time.Now), err: err}, guard.Config{})
 		for _, handler := range []http.HandlerFunc{g.LogoutEverywhere, g.Logout} {

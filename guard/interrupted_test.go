@@ -133,6 +133,7 @@ func guardings(g *guard.Guard) map[string]middleware {
 }
 
 func TestAnInterruptedResponseIsNoCleanSuccess(t *testing.T) {
+	t.Parallel()
 	for _, protocol := range protocols {
 		for _, refusal := range []int{http.StatusUnauthorized, http.StatusServiceUnavailable} {
 			t.Run(fmt.Sprint(protocol, " ", refusal), func(t *testing.T) {
@@ -211,6 +212,7 @@ func TestAHandlerThatIgnoresItsContextFinishes(t *testing.T) {
 }
 
 func TestAHandlerMayLogItsOwnCallerOut(t *testing.T) {
+	t.Parallel()
 	fake := newGuard(t, rescindtest.NewNode(time.Now), guard.Config{})
 	member := newGuard(t, openMember(t, cluster.Config{DataDir: t.TempDir()}), guard.Config{})
 	for kind, g := range map[string]*guard.Guard{"fake": fake, "member": member} {
@@ -275,6 +277,7 @@ func TestAHijackedConnectionStaysUsable(t *testing.T) {
 }
 
 func TestATunnelOfHTTP2GetsItsLastFrame(t *testing.T) {
+	t.Parallel()
 	g, raw := newGuard(t, rescindtest.NewNode(time.Now), guard.Config{}), mint(claims{"sub": "ada", "sid": "laptop"})
 	send := serveOver(t, "HTTP/2 with TLS", g.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		wantErr(t, g.LogoutToken(t.Context(), raw), nil)

@@ -207,7 +207,7 @@ func TestLogoutExtendsTheRecordOfASharedID(t *testing.T) {
 }
 
 func TestRetryAtAFollowerIsUnconfirmedToo(t *testing.T) {
-	captureLog(t)
+	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
 	member := openMember(t, cluster.Config{
 		DataDir: t.TempDir(), Key: key, Ack: 1, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},

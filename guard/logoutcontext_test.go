@@ -273,6 +273,7 @@ func TestOnlyALongWaitCostsAWatchAndNoneStaysBehind(t *testing.T) {
 }
 
 func TestALogoutEndsAStreamOfARealServer(t *testing.T) {
+	t.Parallel()
 	g := newGuard(t, rescindtest.NewNode(time.Now), guard.Config{})
 	server := httptest.NewServer(g.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.NewResponseController(w).Flush()

@@ -186,6 +186,7 @@ func TestANewLoginRefreshesWithAStatedLifetime(t *testing.T) {
 }
 
 func TestTheFirstRefusalNamesEveryMissingSetting(t *testing.T) {
+	t.Parallel()
 	const user, audience, listStart = "Config.UserClaim", "Config.Issuer.Audience", "store.empty-until"
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	for name, c := range map[string]struct {
@@ -213,6 +214,7 @@ func TestTheFirstRefusalNamesEveryMissingSetting(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			var log bytes.Buffer
 			node := must(cluster.Open(t.Context(), cluster.Config{
 				DataDir: t.TempDir(), Drivers: drivers, Logger: slog.New(slog.DiscardHandler),

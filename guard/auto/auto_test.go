@@ -40,7 +40,7 @@ var (
 
 func TestMain(m *testing.M) {
 	slog.SetDefault(quiet)
-	fixtures.RunInParallel(8)
+	fixtures.RunInParallel(16)
 	m.Run()
 }
 

@@ -28,7 +28,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(16) // A machine mostly waits, because a guard's first start in a database takes seconds.
+	fixtures.RunInParallel(32) // A machine mostly waits, because a guard's first start in a database takes seconds.
 	m.Run()
 }
 
