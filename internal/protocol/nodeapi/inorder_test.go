@@ -1,10 +1,11 @@
-package nodeapi
+package nodeapi_test
 
 import (
 	"errors"
 	"testing"
 
 	"rescind"
+	"rescind/internal/protocol/nodeapi"
 )
 
 func TestInOrderGivesNoReceiptsAfterAFailedRepeat(t *testing.T) {
@@ -16,7 +17,7 @@ func TestInOrderGivesNoReceiptsAfterAFailedRepeat(t *testing.T) {
 	}
 	atAnotherMember := func(rescind.Ack) (rescind.Receipt, error) { return rescind.Receipt{Version: "b.1.1"}, nil }
 
-	receipts, err := InOrder(rescind.AckMajority, first, atAnotherMember)
+	receipts, err := nodeapi.InOrder(rescind.AckMajority, first, atAnotherMember)
 	if receipts != nil || !errors.Is(err, rescind.ErrUnavailable) {
 		t.Errorf("got %v and %v, want only ErrUnavailable", receipts, err)
 	}

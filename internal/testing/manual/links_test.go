@@ -116,7 +116,7 @@ func checkTarget(t *testing.T, from, target string) {
 	file, anchor, _ := strings.Cut(target, "#")
 	if _, err := fs.Stat(repository, file); err != nil {
 		t.Errorf("%s refers to %s, which does not exist", from, file)
-	} else if anchor != "" && !slices.Contains(anchors(read(t, file)), anchor) {
+	} else if anchor != "" && !slices.Contains(anchorsOf(t, file), anchor) {
 		t.Errorf("%s refers to %s, but that page has no such heading", from, target)
 	}
 }
@@ -134,6 +134,16 @@ func links(t *testing.T, page string) (targets []string) {
 		}
 	}
 	return targets
+}
+
+// knownAnchors holds the results of anchorsOf, because many links lead to the same long pages.
+var knownAnchors = map[string][]string{}
+
+func anchorsOf(t *testing.T, file string) []string {
+	if _, isKnown := knownAnchors[file]; !isKnown {
+		knownAnchors[file] = anchors(read(t, file))
+	}
+	return knownAnchors[file]
 }
 
 // anchors returns the anchors that GitHub gives to the headings of a page.
