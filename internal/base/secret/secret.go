@@ -7,7 +7,7 @@
 //   - In an unexported field: put it behind a [Pointer]. No verb and no nesting then shows it.
 //   - In an exported field: embed [Redacted], or [Unprinted] if JSON must carry the secret.
 //
-// The test of internal/testing/leaks prints each such public type, and fails for a type that it does not know.
+// The test in e2e/leaks prints each such public type, and fails for a type that it does not know.
 package secret
 
 import (

@@ -1,4 +1,4 @@
-// Package leaks makes up secrets, and finds them in output. Its own tests print the exported types of the library.
+// Package leaks makes up secrets, and finds them in output.
 package leaks
 
 import (

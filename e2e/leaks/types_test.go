@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	root         = "../../.."
+	root         = "../.."
 	harmlessFile = "testdata/harmless.txt"
 )
 
