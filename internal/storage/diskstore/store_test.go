@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -20,7 +21,10 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // The tests open thousands of stores, and keep none.
+	goleak.VerifyTestMain(m)
+}
 
 var allDamage = flag.Bool("damage.all", false, "try every kind of damage at every place, not only a sample")
 
