@@ -105,9 +105,12 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 			grid.Title = "From the start of a process until it is ready, with PostgreSQL"
 			grid.Columns = []report.Label{{"s", "s"}}
 			for _, records := range b.stored {
-				add(fmt.Sprint(records, " records"), fmt.Sprint(records), func(f *fixture.Fixture, prefix string) error {
+				measureRound := func(f *fixture.Fixture, prefix string) error {
 					return b.measureStart(ctx, f, prefix, ours, records)
-				})
+				}
+				for range b.rounds {
+					add(fmt.Sprint(records, " records"), fmt.Sprint(records), measureRound)
+				}
 			}
 		}
 		steps.Add(trial+": the table", func() error { b.showGrid(grid); return nil })
@@ -153,7 +156,8 @@ func (b *replicasBench) measureIdle(
 	return err
 }
 
-// measureStart records how long a replica takes to start when no other runs.
+// measureStart records how long a replica takes to start when no other runs. Each round needs a database of its own,
+// because the next replica would wait for this one, which is killed.
 func (b *replicasBench) measureStart(
 	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, records int,
 ) error {
@@ -161,14 +165,11 @@ func (b *replicasBench) measureStart(
 	if err != nil {
 		return err
 	}
-	for round := range b.rounds {
-		took, err := d.join(ctx, 1, records)
-		if err != nil {
-			return err
-		}
-		d.replicas[round].stop()
-		b.r.Sample(prefix+"s", took.Seconds())
+	took, err := d.join(ctx, 1, records)
+	if err != nil {
+		return err
 	}
+	b.r.Sample(prefix+"s", took.Seconds())
 	return nil
 }
 
