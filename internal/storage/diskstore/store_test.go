@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -22,7 +21,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(400) // The tests open thousands of stores, and keep none.
+	fixtures.CollectLessGarbage()
 	goleak.VerifyTestMain(m)
 }
 

@@ -1,11 +1,12 @@
 package gossiptest
 
 import (
-	"runtime/debug"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(400) // The simulations allocate heavily and keep little.
+	fixtures.CollectLessGarbage()
 	m.Run()
 }
