@@ -6,10 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/goleak"
+
 	"rescind"
 	"rescind/cluster"
 	"rescind/cluster/drivers"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/natstest"
 )
 
 var long = flag.Bool("nats.long", false, "also run the rows and tests that need three NATS servers")
@@ -21,7 +24,7 @@ func TestMain(m *testing.M) {
 	} else {
 		fixtures.RunInParallel(10)
 	}
-	m.Run()
+	goleak.VerifyTestMain(m, natstest.Leftovers...)
 }
 
 const issuer = "https://issuer.example"
