@@ -14,7 +14,7 @@ type signedMessage struct {
 	signature [identity.SigSize]byte
 }
 
-// maxVerdicts bounds verdicts. The receivers of a message decode it at about the same time, so few are needed.
+// maxVerdicts limits the cache. It can be small, because the receivers of a message decode it at about the same time.
 const maxVerdicts = 1 << 12
 
 // verdicts holds the results of the latest checks of signatures, for all bubbles.

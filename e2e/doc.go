@@ -21,7 +21,7 @@
 //	nodes       whole servers, followers and guards in one process: each entrance of a logout, settings, reloads
 //	followers   followers against real members, in one process
 //	nats        members against NATS servers with accounts, limits and several topologies, in one process
-//	leaks       guards, nodes and servers with planted secrets, which no way of printing may show
+//	leaks       whether printing a guard, a node or a server shows its secrets
 //	samples     the Go code that teams paste from the manual, and a first rollout with users who are logged in
 //	bench       every benchmark, as small as it gets
 //	stacks      the manual's commands for the bench, against real login libraries

@@ -116,7 +116,7 @@ func (b *bed) guardConfig(variables map[string]string) guard.Config {
 	}
 }
 
-// openedGuards opens a guard with each import. They open at once, because a new list takes seconds.
+// openedGuards calls each package's Open. The calls run concurrently, because a new list takes seconds.
 func (b *bed) openedGuards() (values []any) {
 	t := b.t
 	inMemory := b.guardConfig(map[string]string{

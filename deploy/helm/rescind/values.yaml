@@ -140,7 +140,7 @@ serviceAccount:
 openshift: false # if true, the platform assigns the user and group IDs
 
 # These apply to both members and followers. Use them, for example, to mount a TLS certificate.
-# To take the database's URL from another Secret, mount that here, and set settings.store.url-file to its path.
+# If the database's URL is in another Secret, mount the Secret here, and set settings.store.url-file to the file.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

@@ -35,7 +35,7 @@ func (c *Config) differences(other *Config) (differing []setting) {
 	return differing
 }
 
-// isWrittenAlike reports whether two values have the same YAML. Most are equal, which is far cheaper to find out.
+// isWrittenAlike reports whether two values have the same YAML. It tries DeepEqual first, which is far cheaper.
 func isWrittenAlike(a, b any) bool { return reflect.DeepEqual(a, b) || written(a) == written(b) }
 
 // Changed returns the keys of the settings in which next differs from c.

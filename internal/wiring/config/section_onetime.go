@@ -18,7 +18,7 @@ func oneTimeRows(c *Config) []setting {
 				"is the first; a database always decides that itself"),
 		row("one-time.buckets", defaults.Buckets, number(&c.OneTime.Buckets, 1, defaults.MaxBuckets),
 			"number of JetStream buckets for strict one-time tokens, 1 to 64; must be the same on all nodes, and cannot "+
-				"change after the first use"),
+				"change while the buckets exist"),
 		row("one-time.replicas", 1, replicas(&c.OneTime.Replicas),
 			"number of JetStream replicas of each bucket: 1, 3 or 5"),
 		row("one-time.dangerously-assume-sync", false, onOff(&c.OneTime.DangerouslyAssumeSync),

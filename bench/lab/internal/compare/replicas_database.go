@@ -156,8 +156,8 @@ func (b *replicasBench) measureIdle(
 	return err
 }
 
-// measureStart records how long a replica takes to start when no other runs. Each round needs a database of its own,
-// because the next replica would wait for this one, which is killed.
+// measureStart records how long a replica takes to start when no other runs. Each round needs its own database,
+// because a replica waits for a killed predecessor.
 func (b *replicasBench) measureStart(
 	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, records int,
 ) error {
