@@ -17,7 +17,7 @@ import (
 //
 // All methods of a Guard identify a token in the same way, so each of them sees the logouts that the others make.
 type Claims struct {
-	secret.Redacted[Claims]
+	secret.Redacted[*Claims]
 
 	// Raw is the token, and is required. The guard still recognises the token if its holder changes white space, the
 	// spelling of Base64 or hexadecimal, or a JWT's signature. It refuses JSON serialisation, and over 1 MiB. Any other

@@ -60,7 +60,7 @@ const (
 // none is set, Issuer must be a URL, and the verifier discovers the keys from the issuer's metadata (OpenID Connect
 // Discovery 1.0, RFC 8414).
 type TrustedIssuer struct {
-	secret.Unprinted[TrustedIssuer] `json:"-" yaml:"-"`
+	secret.Unprinted[*TrustedIssuer] `json:"-" yaml:"-"`
 
 	// Issuer is compared with the iss claim byte for byte. It must be unique among the trusted issuers. A guard with
 	// Config.Secret fills it in, and otherwise it is required.
@@ -301,7 +301,7 @@ type PublicKeySet interface {
 
 // VerifierConfig configures a Verifier. Checker is required. If Issuers is empty, every token is rejected.
 type VerifierConfig struct {
-	secret.Redacted[VerifierConfig]
+	secret.Redacted[*VerifierConfig]
 
 	Issuers []TrustedIssuer
 

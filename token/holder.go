@@ -29,7 +29,7 @@ const (
 
 // Holder is the evidence, apart from the token, that a request gives of its sender. The zero value has none.
 type Holder struct {
-	secret.Redacted[Holder]
+	secret.Redacted[*Holder]
 
 	// Scheme is the scheme of the Authorization header: Bearer or DPoP, in any letter case. It is "" if the token
 	// came from elsewhere.

@@ -53,7 +53,7 @@ func (m *middleware) serveAdmitted(w http.ResponseWriter, r *http.Request, v *Ve
 // out or its node refuses checks. It does nothing until the first call of Done or Err, so it costs a handler that never
 // waits no further allocation.
 type logoutContext struct {
-	secret.Named[logoutContext]
+	secret.Named[*logoutContext]
 
 	// Fiber's adaptor copies a context's values by reflection. It finds the parent and the token by the names of these
 	// three fields, which are those of package context.

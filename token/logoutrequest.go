@@ -27,7 +27,7 @@ var misplaced = []error{errUnreadHeader, errUnreadCookie, errUnreadQuery, errBar
 
 // LogoutRequest holds what [Places.ReadLogoutFrom] has found in a request.
 type LogoutRequest struct {
-	secret.Redacted[LogoutRequest]
+	secret.Redacted[*LogoutRequest]
 
 	// Tokens are all tokens of the request. End each one that is valid. Remove those of LogoutPlan.Spared before you
 	// call ClearCookies, so that their cookies stay.
@@ -41,7 +41,7 @@ type LogoutRequest struct {
 
 // MarshalJSON returns an error, because JSON reaches logs. To end the tokens later, queue the field Tokens.
 func (LogoutRequest) MarshalJSON() ([]byte, error) {
-	return nil, secret.NoJSON[LogoutRequest]("to end the tokens later, queue the field Tokens")
+	return nil, secret.NoJSON[*LogoutRequest]("to end the tokens later, queue the field Tokens")
 }
 
 // ReadLogoutFrom is like Read, but for a logout route. It also accepts a cookie that is repeated with different tokens.

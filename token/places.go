@@ -27,7 +27,7 @@ type Places []Extractor
 
 // Presented holds the tokens of one request.
 type Presented struct {
-	secret.Redacted[Presented]
+	secret.Redacted[*Presented]
 
 	// Token is the token in the first place that has one. It identifies the caller.
 	Token string

@@ -16,7 +16,7 @@ import (
 // TokenRequest holds the DPoP evidence from a request to a token endpoint (RFC 9449 section 5). The zero value has
 // none.
 type TokenRequest struct {
-	secret.Redacted[TokenRequest]
+	secret.Redacted[*TokenRequest]
 
 	Proofs []string // the values of the header DPoP
 	URLs   []string // the endpoint's public URLs; the proof must be for a POST to one of them

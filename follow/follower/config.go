@@ -19,7 +19,7 @@ import (
 
 // Config configures a follower. Parents is required. Key is also required if any address is not a loopback address.
 type Config struct {
-	secret.Redacted[Config]
+	secret.Redacted[*Config]
 
 	// Parents lists the members or relays that this node may follow. Each entry is host:port, or dns+name:port for
 	// all addresses of a DNS name. The node follows one parent at a time, and rejects parents that belong to a

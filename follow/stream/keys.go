@@ -25,7 +25,7 @@ const (
 // Keys are the credentials with which a node takes part in a cluster's feed. They are derived from the cluster's
 // secret, and do not reveal it.
 type Keys struct {
-	secret.Redacted[Keys]
+	secret.Redacted[*Keys]
 
 	Digests [32]byte // the key for the digests of revocations
 
@@ -55,7 +55,7 @@ func (k Keys) private() *privateKeys {
 
 // MarshalJSON returns an error, because JSON reaches logs.
 func (Keys) MarshalJSON() ([]byte, error) {
-	return nil, secret.NoJSON[Keys]("store the result of FollowerText or RelayText, and read it with ParseKeys")
+	return nil, secret.NoJSON[*Keys]("store the result of FollowerText or RelayText, and read it with ParseKeys")
 }
 
 // DeriveKeys returns the keys of a cluster, for followers, relays and members. key is

@@ -76,7 +76,7 @@ func (l Limits) Resolved() (Limits, error) {
 
 // ServerConfig configures a Server. All fields except Limits and Logger are required.
 type ServerConfig struct {
-	secret.Redacted[ServerConfig]
+	secret.Redacted[*ServerConfig]
 
 	Feed    *follow.Feed
 	Keys    Keys

@@ -20,7 +20,7 @@ import (
 
 // MemberlistConfig configures a [Memberlist] transport.
 type MemberlistConfig struct {
-	secret.Redacted[MemberlistConfig]
+	secret.Redacted[*MemberlistConfig]
 
 	// Cluster is the cluster's name, of 1 to 64 bytes. Memberlist labels its packets and streams with this name, and
 	// rejects traffic that has another label.

@@ -21,7 +21,7 @@ import (
 
 // NATSConfig configures a [NATS] transport.
 type NATSConfig struct {
-	secret.Redacted[NATSConfig]
+	secret.Redacted[*NATSConfig]
 
 	// Cluster is the cluster's name, of 1 to 64 bytes. It is part of every subject.
 	Cluster string

@@ -9,7 +9,7 @@ import (
 // Tokens is the result of a login or a refresh. Its JSON is an OAuth token response (RFC 6749 section 5.1). The
 // packages fmt and log/slog print only the name of its type.
 type Tokens struct {
-	secret.Unprinted[Tokens] `json:"-"`
+	secret.Unprinted[*Tokens] `json:"-"`
 
 	AccessToken  string `json:"access_token"`
 	RefreshToken string `json:"refresh_token,omitempty"`

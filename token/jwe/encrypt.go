@@ -22,7 +22,7 @@ import (
 // response. The nonce is therefore an HMAC of the header and the token, so different tokens get different nonces.
 // go-jose always draws a random nonce, which is why Encrypter calls AES-GCM itself.
 type Encrypter struct {
-	secret.Redacted[Encrypter]
+	secret.Redacted[*Encrypter]
 
 	keys   secret.Pointer[[]Key]
 	active secret.Pointer[activeKey] // nil if no key encrypts

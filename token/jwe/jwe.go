@@ -123,7 +123,7 @@ func Parse(raw string, maxDepth int, claim func(name string, dec *jsontext.Decod
 type Keys []IssuerKey
 
 // Format prints the name of the type for every verb, in place of the keys.
-func (Keys) Format(f fmt.State, verb rune) { secret.Unprinted[Keys]{}.Format(f, verb) }
+func (Keys) Format(f fmt.State, verb rune) { secret.Unprinted[*Keys]{}.Format(f, verb) }
 
 // IssuerKey is a validated Key together with the issuer whose tokens it decrypts.
 type IssuerKey struct {

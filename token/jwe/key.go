@@ -19,7 +19,7 @@ import (
 // Key decrypts tokens that an issuer encrypts for this service (JWE,
 // RFC 7516). Algorithm, Encryption and Key are required.
 type Key struct {
-	secret.Redacted[Key]
+	secret.Redacted[*Key]
 
 	// KeyID is compared with the kid of the JWE header byte for byte. Two different keys
 	// of a Verifier must not share one. A key without KeyID is tried for tokens whose kid no key has.

@@ -31,7 +31,7 @@ const (
 // JWK is the JSON form of a public or private key (RFC 7517 section 4). It omits the certificate members, such as
 // x5c, which this package ignores.
 type JWK struct {
-	secret.Unprinted[JWK] `json:"-"`
+	secret.Unprinted[*JWK] `json:"-"`
 
 	Type       string   `json:"kty,omitzero"`
 	Use        string   `json:"use,omitzero"`

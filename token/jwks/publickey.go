@@ -16,7 +16,7 @@ import (
 
 // Key is a key that has passed every check and may verify signatures.
 type Key struct {
-	secret.Redacted[Key]
+	secret.Redacted[*Key]
 
 	KeyID     string // "" if the key has no kid
 	Algorithm string // the only algorithm allowed for the key; "" allows any that fits
@@ -56,7 +56,7 @@ func (k *Key) sharesName(o *Key) bool {
 
 // Set is an immutable set of keys of one issuer.
 type Set struct {
-	secret.Redacted[Set]
+	secret.Redacted[*Set]
 
 	Keys    []*Key
 	Skipped []Skipped // the published keys that are unusable

@@ -32,7 +32,7 @@ var keySetDocument = netpolicy.Document{
 
 // Remote keeps a key set up to date from a URL. If a fetch fails, the last valid set stays in use.
 type Remote struct {
-	secret.Named[Remote]
+	secret.Named[*Remote]
 
 	url    secret.Pointer[string] // the URL of the set, or of the issuer if the set is discovered
 	issuer string                 // the issuer whose metadata name the set's URL; "" if that URL is configured

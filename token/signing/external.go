@@ -14,7 +14,7 @@ import (
 
 // External is a signing key whose private part stays in a KMS or an HSM.
 type External struct {
-	secret.Redacted[External]
+	secret.Redacted[*External]
 
 	// Signer is given a SHA-256 digest for a P-256 key, and must return an ASN.1 signature. It is given a SHA-256
 	// digest for an RSA key (PKCS #1 v1.5), and the whole message for an Ed25519 key. Every login and refresh calls

@@ -19,7 +19,7 @@ import (
 // KeySet holds an issuer's keys. One key signs at any time, and all of them verify. The clock determines which key
 // signs, so nodes with the same keys switch at the same moment. A KeySet is safe for concurrent use.
 type KeySet struct {
-	secret.Redacted[KeySet]
+	secret.Redacted[*KeySet]
 
 	// mu guards pairs. public is derived from pairs, so that verifiers need no lock.
 	mu     sync.Mutex

@@ -15,6 +15,7 @@ import (
 	"io"
 	"log/slog"
 	"reflect"
+	"strings"
 	"unsafe"
 )
 
@@ -31,46 +32,40 @@ func Hide[T any](p *T) Pointer[T] { return Pointer[T]{address: unsafe.Pointer(p)
 // Get returns the pointer that was passed to Hide.
 func (p Pointer[T]) Get() *T { return (*T)(p.address) }
 
-// Named is embedded in a T whose fields mean nothing to a reader, and change while they are read. It makes fmt print
-// the name of T for the usual verbs. It hides no secret by itself, but lets an embedder of T have its own String.
-type Named[T any] = named[*T]
+// Named is embedded in a struct whose fields mean nothing to a reader, and change while they are read. It makes fmt
+// print the struct's name for the usual verbs. It hides no secret by itself, but lets an embedder of that struct have
+// its own String.
+//
+// P is a pointer to the struct, here and in Unprinted and Redacted. The compiler shares one copy of a generic method
+// among all pointers. For a struct, it would compile each method again in every package that can reach that struct.
+type Named[P any] struct{}
 
-// Unprinted is embedded in a T that exists to carry a secret as JSON. It makes fmt and log/slog print the name of T in
-// place of its fields.
-type Unprinted[T any] = unprinted[*T]
+// String returns the struct's name.
+func (Named[P]) String() string { return strings.TrimPrefix(reflect.TypeFor[P]().String(), "*") }
 
-// Redacted is like Unprinted, and also refuses to encode T as JSON. The JSON handler of log/slog encodes a nested T, so
-// JSON must not show the secret. To leave the secret out instead would lose it in silence.
-type Redacted[T any] = redacted[*T]
+// GoString returns the struct's name.
+func (n Named[P]) GoString() string { return n.String() }
 
-// The parameter P of these types is a pointer, because the compiler shares one copy of a generic method among all
-// pointers. With T itself, every package that can reach a T would compile all of these methods again for it.
-type (
-	named[P any]     struct{}
-	unprinted[P any] struct{ named[P] }
-	redacted[P any]  struct{ unprinted[P] }
-)
+// Unprinted is embedded in a struct that exists to carry a secret as JSON. It makes fmt and log/slog print the struct's
+// name in place of its fields.
+type Unprinted[P any] struct{ Named[P] }
 
-// String returns the name of T.
-func (named[P]) String() string { return reflect.TypeFor[P]().Elem().String() }
+// Format prints the struct's name for every verb.
+func (u Unprinted[P]) Format(f fmt.State, _ rune) { io.WriteString(f, u.String()) }
 
-// GoString returns the name of T.
-func (n named[P]) GoString() string { return n.String() }
+// LogValue returns the struct's name.
+func (u Unprinted[P]) LogValue() slog.Value { return slog.StringValue(u.String()) }
 
-// Format prints the name of T for every verb.
-func (u unprinted[P]) Format(f fmt.State, _ rune) { io.WriteString(f, u.String()) }
-
-// LogValue returns the name of T.
-func (u unprinted[P]) LogValue() slog.Value { return slog.StringValue(u.String()) }
+// Redacted is like Unprinted, and also refuses to encode the struct as JSON. The JSON handler of log/slog encodes a
+// nested struct, so JSON must not show the secret. To leave the secret out instead would lose it in silence.
+type Redacted[P any] struct{ Unprinted[P] }
 
 // MarshalJSON returns an error.
-func (r redacted[P]) MarshalJSON() ([]byte, error) {
-	return nil, noJSON(r.String(), "encode the fields that you need in a type of your own")
+func (Redacted[P]) MarshalJSON() ([]byte, error) {
+	return nil, NoJSON[P]("encode the fields that you need in a type of your own")
 }
 
-// NoJSON returns the error of a T that cannot be encoded. advice says what to do instead.
-func NoJSON[T any](advice string) error { return noJSON(Named[T]{}.String(), advice) }
-
-func noJSON(name, advice string) error {
-	return fmt.Errorf("%s can hold a secret, and has no JSON form; %s", name, advice)
+// NoJSON returns the error of a struct that cannot be encoded. P points to it, and advice says what to do instead.
+func NoJSON[P any](advice string) error {
+	return fmt.Errorf("%v can hold a secret, and has no JSON form; %s", Named[P]{}, advice)
 }

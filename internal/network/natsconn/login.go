@@ -16,7 +16,7 @@ import (
 // Login names the files. At most one of CredsFile, NKeyFile, TokenFile and User is set; a client certificate goes with
 // each of them, or alone. The zero Login is for servers that require no authentication.
 type Login struct {
-	secret.Redacted[Login]
+	secret.Redacted[*Login]
 
 	CredsFile    string // a user's JWT and seed, as nsc writes them
 	NKeyFile     string // a user's seed, as nk writes it

@@ -22,7 +22,7 @@ const maxSecrets = 64
 // A change takes three steps: add a secret, use it, retire the one before. Nodes that are one
 // step apart work together.
 type Ring struct {
-	secret.Redacted[Ring]
+	secret.Redacted[*Ring]
 
 	Secrets [][]byte // oldest first; one or two of them are not retired
 	Retired int      // how many of the first are retired

@@ -4,7 +4,7 @@ import "rescind/internal/base/secret"
 
 // Receiver configures a system that is notified of revocations, by push or by poll.
 type Receiver struct {
-	secret.Redacted[Receiver] `yaml:"-"`
+	secret.Redacted[*Receiver] `yaml:"-"`
 
 	// Name identifies the receiver in logs and metrics, and names its stream and its queue. It has 1 to 64 letters,
 	// digits, - and _. Renaming a receiver loses its queued events.

@@ -29,7 +29,7 @@ import (
 
 // Config configures who may do what. Fields without a comment have the same meaning as in httpapi.Config.
 type Config struct {
-	secret.Redacted[Config]
+	secret.Redacted[*Config]
 
 	AdminToken        []byte
 	AdminScope        string

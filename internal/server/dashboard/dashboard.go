@@ -110,7 +110,7 @@ type Link struct{ Path, Name string }
 
 // Form is the content of the revocation form: either a token, or an issuer and an identifier.
 type Form struct {
-	secret.Redacted[Form]
+	secret.Redacted[*Form]
 
 	Scope  rescind.Scope
 	Token  string // a token whose claim gives the identifier; "" if ID is set

@@ -99,7 +99,7 @@ func New(cfg Config) (*Authorizer, error) {
 
 // Request describes the original request that a proxy asks about.
 type Request struct {
-	secret.Redacted[Request]
+	secret.Redacted[*Request]
 
 	// Header holds the headers of the original request. Only those in [AskedHeaders] and Settings.TokenHeaders
 	// affect the decision.

@@ -166,7 +166,7 @@ type oneTimeRequest struct {
 
 // OneTimeToken is the response to POST /v1/one-time-tokens.
 type OneTimeToken struct {
-	secret.Unprinted[OneTimeToken] `json:"-"`
+	secret.Unprinted[*OneTimeToken] `json:"-"`
 
 	Token     string `json:"token"`
 	ExpiresIn int    `json:"expires_in"` // seconds

@@ -37,7 +37,7 @@ const (
 
 // Event is one security event token from a poll.
 type Event struct {
-	secret.Redacted[Event]
+	secret.Redacted[*Event]
 
 	Issuer string // the issuer that the token must have
 	ID     string // the ID under which the transmitter listed it, its jti
@@ -47,7 +47,7 @@ type Event struct {
 // Stream configures a [Poller]: the transmitter's poll endpoint, and the handler for its events. Issuer, URL and
 // Take are required.
 type Stream struct {
-	secret.Redacted[Stream]
+	secret.Redacted[*Stream]
 
 	// Issuer is the iss of the events. It also names the stream in logs and metrics.
 	Issuer string

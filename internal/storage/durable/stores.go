@@ -15,7 +15,7 @@ import (
 
 // StoreKeys is what a store needs to know of the cluster's keys.
 type StoreKeys struct {
-	secret.Redacted[StoreKeys]
+	secret.Redacted[*StoreKeys]
 
 	// Check is the fingerprint by which a store recognises its cluster. LegacyCheck is the fingerprint of release 0.1.
 	Check, LegacyCheck [16]byte
@@ -93,7 +93,7 @@ const (
 
 // BucketOptions is what the buckets need besides the node's settings.
 type BucketOptions struct {
-	secret.Redacted[BucketOptions]
+	secret.Redacted[*BucketOptions]
 
 	NATSURL  string
 	KeyCheck [16]byte

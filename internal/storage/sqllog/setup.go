@@ -5,7 +5,7 @@ import "rescind/internal/base/secret"
 // Setup is what a replica knows about its list besides the name and the key. The zero value suits a replica whose
 // operator has given both.
 type Setup struct {
-	secret.Redacted[Setup]
+	secret.Redacted[*Setup]
 
 	// IsUnnamed says that the operator has set no name. Such a replica founds no list beside another one.
 	IsUnnamed bool
