@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 
-	"rescind/gossip"
 	"rescind/internal/network/delivery"
 	"rescind/internal/storage/durable"
 )
@@ -38,16 +37,6 @@ type Drivers struct {
 
 	// Listen opens the port for followers. If it is nil, the node listens for TCP.
 	Listen func(address string) (net.Listener, error)
-
-	// decodeMessage replaces gossip.Decode, unless it is nil.
-	decodeMessage func(plain []byte) (gossip.Message, error)
-}
-
-func (d Drivers) decode(plain []byte) (gossip.Message, error) {
-	if d.decodeMessage != nil {
-		return d.decodeMessage(plain)
-	}
-	return gossip.Decode(plain)
 }
 
 func (d Drivers) listen(address string) (net.Listener, error) {

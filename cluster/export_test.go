@@ -28,7 +28,6 @@ func testDrivers() Drivers {
 
 	d := virtualDrivers
 	d.OpenMemberlist, d.Listen = openVirtualGossip, listenIdly
-	d.decodeMessage = decodeVerifyingOnce
 	d.OpenNATS = func(e delivery.Endpoint, url string, c *NATS) (delivery.NATSClient, error) {
 		if realServerAt(url) != nil {
 			return virtualDrivers.OpenNATS(e, url, c)

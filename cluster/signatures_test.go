@@ -23,9 +23,12 @@ var verdicts = struct {
 	isValid map[signedMessage]bool
 }{isValid: map[signedMessage]bool{}}
 
-// decodeVerifyingOnce is like gossip.Decode, but the receivers of a message share one check of its signature. A large
-// fleet would otherwise spend half of its time on repeating that check.
+// decodeVerifyingOnce is like gossip.Decode, but in virtual time the receivers of a message share one check of its
+// signature. A large fleet would otherwise spend half of its time on repeating that check.
 func decodeVerifyingOnce(plain []byte) (gossip.Message, error) {
+	if !isVirtualTime() {
+		return gossip.Decode(plain)
+	}
 	return gossip.DecodeBy(plain, verifyOnce)
 }
 
