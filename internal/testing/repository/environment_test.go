@@ -46,9 +46,31 @@ func ownPackages(t *testing.T, module string) (packages []listedPackage) {
 		if err := decoder.Decode(&p); err != nil {
 			t.Fatal(err)
 		}
-		if strings.HasPrefix(p.ImportPath, "rescind") {
+		if isOurs(p.ImportPath) {
+			p.Deps = slices.DeleteFunc(p.Deps, func(dep string) bool { return !isOurs(dep) })
 			packages = append(packages, p)
 		}
+	}
+	return packages
+}
+
+func isOurs(importPath string) bool { return strings.HasPrefix(importPath, "rescind") }
+
+// withDepsOf adds to each of packages what it imports through the library. The go command cannot find the library from
+// another module until that module's dependencies have been downloaded.
+func withDepsOf(library, packages []listedPackage) []listedPackage {
+	depsOf := map[string][]string{}
+	for _, p := range library {
+		depsOf[p.ImportPath] = p.Deps
+	}
+
+	for i, p := range packages {
+		all := slices.Clone(p.Deps)
+		for _, dep := range p.Deps {
+			all = append(all, depsOf[dep]...)
+		}
+		slices.Sort(all)
+		packages[i].Deps = slices.Compact(all)
 	}
 	return packages
 }
@@ -57,10 +79,9 @@ func (p listedPackage) isTestBinary() bool { return strings.HasSuffix(p.ImportPa
 
 func TestNoVariableOfTheShellChangesATest(t *testing.T) {
 	t.Chdir(root)
-	var packages []listedPackage
-	for _, module := range []string{".", "e2e", "examples"} {
-		packages = append(packages, ownPackages(t, module)...)
-	}
+	library := ownPackages(t, ".")
+	packages := slices.Concat(library, withDepsOf(library, ownPackages(t, "e2e")),
+		withDepsOf(library, ownPackages(t, "examples")))
 
 	isUser := map[string]bool{}
 	isFileOfUser := map[string]bool{}
