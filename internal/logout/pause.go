@@ -27,10 +27,23 @@ var (
 // Abandoned returns an error if the process was just frozen and the caller of an HTTP request has hung up. ctx is the
 // context of that request, whose body must have been read. Abandoned waits briefly, but only after a pause.
 func (s *Service) Abandoned(ctx context.Context) error {
-	if _, _, paused := s.Node.RecentPause(); paused && !retry.Pause(ctx, hangUpWait) {
+	if _, _, paused := s.Node.RecentPause(); paused && hasHungUp(ctx) {
 		return errAbandoned
 	}
 	return nil
+}
+
+// hasHungUp gives net/http time to notice a closed connection, and reports whether it has ended ctx.
+//
+// A process that has just woken is often short of processor time. One long timer could expire before net/http has run
+// at all. Each of many short timers starts only when the process runs again, so the wait grows with the load.
+func hasHungUp(ctx context.Context) bool {
+	for range hangUpWait / hangUpPoll {
+		if !retry.Pause(ctx, hangUpPoll) {
+			return true
+		}
+	}
+	return false
 }
 
 // AwaitCatchUp returns nil unless the process was just frozen and the node still lacks what happened meanwhile.
@@ -59,7 +72,7 @@ func (s *Service) allowForPause(ctx context.Context, from Sender, all ...*Target
 		return nil
 	}
 	now := time.Now()
-	if retry.Pause(ctx, hangUpWait) {
+	if !hasHungUp(ctx) {
 		return nil
 	}
 	if isDecision {

@@ -22,7 +22,9 @@ import (
 //	                           answerWithin       a request with a deadline
 const (
 	// hangUpWait is how long net/http may take to notice that a connection was closed before its request was read.
+	// It passes in steps of hangUpPoll.
 	hangUpWait = 100 * time.Millisecond
+	hangUpPoll = 5 * time.Millisecond
 
 	// catchUpWait is how long AwaitCatchUp waits, and catchUpPoll how often it looks. A replica in memory needs more than
 	// a second after a long pause.
