@@ -25,7 +25,7 @@ var (
 )
 
 // Abandoned returns an error if the process was just frozen and the caller of an HTTP request has hung up. ctx is the
-// context of that request, whose body must have been read. Abandoned waits briefly, but only after a pause.
+// context of that request, whose body must have been read. Abandoned waits only after a pause.
 func (s *Service) Abandoned(ctx context.Context) error {
 	if _, _, paused := s.Node.RecentPause(); paused && hasHungUp(ctx) {
 		return errAbandoned
@@ -33,10 +33,11 @@ func (s *Service) Abandoned(ctx context.Context) error {
 	return nil
 }
 
-// hasHungUp gives net/http time to notice a closed connection, and reports whether it has ended ctx.
+// hasHungUp reports whether the caller has closed the connection. It first gives net/http time to notice that, and to
+// cancel ctx.
 //
-// A process that has just woken is often short of processor time. One long timer could expire before net/http has run
-// at all. Each of many short timers starts only when the process runs again, so the wait grows with the load.
+// A process that has just woken is often short of processor time, so one long timer could expire before net/http has
+// run at all. hasHungUp therefore waits in short steps, of which a stall takes only one.
 func hasHungUp(ctx context.Context) bool {
 	for range hangUpWait / hangUpPoll {
 		if !retry.Pause(ctx, hangUpPoll) {
@@ -48,9 +49,15 @@ func hasHungUp(ctx context.Context) bool {
 
 // AwaitCatchUp returns nil unless the process was just frozen and the node still lacks what happened meanwhile.
 func (s *Service) AwaitCatchUp(ctx context.Context) error {
+	_, ended, paused := s.Node.RecentPause() // The pause may no longer be recent when the wait ends.
+	if !paused {
+		return nil
+	}
+	woke := time.Now().Add(-ended)
+
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
-	for !s.Node.HasCaughtUp() {
+	for !s.Node.FreshWithin(time.Since(woke)) {
 		if !retry.Pause(ctx, catchUpPoll) {
 			return errJustWoken
 		}

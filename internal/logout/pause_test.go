@@ -2,13 +2,16 @@ package logout
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rescind/internal/protocol/nodeapi"
 )
 
-// stalling holds up the first wait for its end, as a machine does that gives the process no processor.
+// stalling is a context whose Done calls stall first, as if the process got no processor time.
 type stalling struct {
 	context.Context
 	stall func()
@@ -42,4 +45,41 @@ func TestAWaitingCallerIsDelayedByHangUpWait(t *testing.T) {
 			t.Errorf("waited %v; want %v", waited, hangUpWait)
 		}
 	})
+}
+
+// woken is a node that was frozen for a minute. As with a real node, its pause is recent for two seconds.
+type woken struct {
+	nodeapi.StandIn
+	woke, caughtUp time.Time
+}
+
+func (n woken) RecentPause() (began, ended time.Duration, ok bool) {
+	ended = time.Since(n.woke)
+	return ended + time.Minute, ended, ended <= 2*time.Second
+}
+
+func (n woken) FreshWithin(most time.Duration) bool {
+	return !time.Now().Before(n.caughtUp) || most > time.Since(n.woke)+time.Minute
+}
+
+func TestAwaitCatchUp(t *testing.T) {
+	for name, c := range map[string]struct {
+		wokeAgo, catchesUpIn, wantWait time.Duration
+		want                           error
+	}{
+		"the pause is long over":   {wokeAgo: time.Minute, catchesUpIn: time.Hour},
+		"the node has caught up":   {wokeAgo: time.Second},
+		"the node catches up soon": {catchesUpIn: time.Second, wantWait: time.Second},
+		"the node catches up late": {wokeAgo: 2 * time.Second, catchesUpIn: time.Second, wantWait: time.Second},
+		"the node stays behind":    {wokeAgo: time.Second, catchesUpIn: time.Hour, wantWait: catchUpWait, want: errJustWoken},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			n := woken{woke: began.Add(-c.wokeAgo), caughtUp: began.Add(c.catchesUpIn)}
+			err := (&Service{Node: nodeapi.Adapt(n)}).AwaitCatchUp(t.Context())
+			if waited := time.Since(began); !errors.Is(err, c.want) || waited != c.wantWait {
+				t.Errorf("%s: got %v after %v; want %v after %v", name, err, waited, c.want, c.wantWait)
+			}
+		})
+	}
 }

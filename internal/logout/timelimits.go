@@ -22,7 +22,7 @@ import (
 //	                           answerWithin       a request with a deadline
 const (
 	// hangUpWait is how long net/http may take to notice that a connection was closed before its request was read.
-	// It passes in steps of hangUpPoll.
+	// hasHungUp waits in steps of hangUpPoll, which together take longer on a busy machine.
 	hangUpWait = 100 * time.Millisecond
 	hangUpPoll = 5 * time.Millisecond
 

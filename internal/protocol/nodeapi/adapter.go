@@ -187,12 +187,6 @@ func (a *Adapter) ClocksAhead() time.Duration {
 	return a.peers.ClocksAhead()
 }
 
-// HasCaughtUp reports whether the node has all that happened during its RecentPause.
-func (a *Adapter) HasCaughtUp() bool {
-	_, ended, paused := a.RecentPause()
-	return !paused || a.FreshWithin(ended)
-}
-
 // Watcher returns the node. If that lacks WatchToken, it returns a Watcher that checks the token every second.
 func (a *Adapter) Watcher() Watcher {
 	if a.watcher == nil {
