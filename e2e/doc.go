@@ -1,11 +1,12 @@
 // Package e2e holds the system tests, which start real processes or whole servers. The module is outside the
 // repository's go.work, so "go test work" leaves it out. The tests need Linux. From the top of the repository:
 //
-//	go test -C e2e -count=1 ./...                    # all that needs neither root nor a flag
+//	go test -C e2e -count=1 -p 1 ./...               # all that needs neither root nor a flag
 //	go test -C e2e -count=1 ./replicas -faults short # as root: also the scenarios in network namespaces
 //
 // Pass -count=1, because the test cache does not see the sources of the programs that a test builds. For the same
-// reason, the race detector reaches those programs only with GOFLAGS=-race.
+// reason, the race detector reaches those programs only with GOFLAGS=-race. Pass -p 1, because packages that run at
+// once can starve each other's nodes of processor time.
 //
 // # Packages
 //
