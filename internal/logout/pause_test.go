@@ -3,6 +3,7 @@ package logout
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -79,6 +80,35 @@ func TestAwaitCatchUp(t *testing.T) {
 			err := (&Service{Node: nodeapi.Adapt(n)}).AwaitCatchUp(t.Context())
 			if waited := time.Since(began); !errors.Is(err, c.want) || waited != c.wantWait {
 				t.Errorf("%s: got %v after %v; want %v after %v", name, err, waited, c.want, c.wantWait)
+			}
+		})
+	}
+}
+
+func TestOnlyAHangUpAfterAPauseIsRefused(t *testing.T) {
+	for name, c := range map[string]struct {
+		wokeAgo time.Duration
+		hangsUp bool
+		want    error
+	}{
+		"the caller waits":       {},
+		"the caller has hung up": {hangsUp: true, want: errAbandoned},
+		"the pause is long over": {wokeAgo: time.Minute, hangsUp: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			request, hangUp := context.WithCancel(t.Context())
+			defer hangUp()
+			if c.hangsUp {
+				hangUp()
+			}
+			s := &Service{Node: nodeapi.Adapt(woken{woke: time.Now().Add(-c.wokeAgo)}), Log: slog.New(slog.DiscardHandler)}
+
+			if err := s.Abandoned(request); !errors.Is(err, c.want) {
+				t.Errorf("%s: Abandoned returns %v; want %v", name, err, c.want)
+			}
+			err := s.allowForPause(request, Sender{Remote: "192.0.2.1"}, &Target{Action: Reinstate})
+			if !errors.Is(err, c.want) {
+				t.Errorf("%s: a reinstatement gets %v; want %v", name, err, c.want)
 			}
 		})
 	}
