@@ -270,6 +270,41 @@ func TestMemoryTwoOfThreeAreKilled(t *testing.T) {
 	})
 }
 
+// The survivor's first connections to the crashed replicas are dropped. It must try again.
+func TestMemoryCrashWhilePacketsDrop(t *testing.T) {
+	site.OnlyLong(t)
+	r := startReplicas(t, dnsSeed, 3)
+	const dropsFor = 1500 * time.Millisecond // This is longer than the timeout of one try.
+
+	for _, n := range r.nodes[:2] {
+		n.Filter("tcp dport " + site.GossipPort + " tcp flags syn " + site.Drop)
+	}
+	r.kill(r.nodes[:2]...)
+	r.users.allow202(dropsFor + noticesCrash)
+	r.wait(dropsFor)
+	for _, n := range r.nodes[:2] {
+		n.Filter()
+	}
+	r.wait(faultLength())
+	r.judge()
+}
+
+// A replica that starts just after another has crashed and restarted learns of the old and the new process, in either
+// order. It must notice when the new process crashes.
+func TestMemoryRestartedReplicaCrashesAgain(t *testing.T) {
+	site.OnlyLong(t)
+	withEachSeed(t, 3, func(r *replicas) {
+		r.kill(r.nodes[1])
+		r.run(r.nodes[1])
+		r.stop(r.nodes[2])
+		r.run(r.nodes[2])
+		r.wait(becomesMember)
+
+		r.kill(r.nodes[:2]...)
+		r.wait(faultLength())
+	})
+}
+
 // Three new replicas of five crash together: as soon as they are ready, or as members.
 func TestMemoryNewReplicasCrash(t *testing.T) {
 	site.OnlyLong(t)

@@ -99,7 +99,7 @@ type member struct {
 	peer delivery.Peer // roster.mu guards State and Since. The other fields never change.
 	node *memberlist.Node
 	addr netip.AddrPort
-	seq  int64 // rises with each join; of two entries for one node, the higher is used (see roster.join)
+	seq  int64 // If entries share a node ID or an address, the highest seq wins. roster.mu guards seq.
 	lane lane
 
 	revived bool // Memberlist considers the member gone, but it answered a connectivity test (see revive).

@@ -2,10 +2,12 @@ package transport
 
 import (
 	"net"
+	"net/netip"
 	"sync"
 	"testing"
 	"time"
 
+	"rescind/internal/network/delivery"
 	"rescind/internal/protocol/survey"
 	"rescind/internal/testing/fixtures"
 )
@@ -41,6 +43,63 @@ func TestAWatchShowsACrash(t *testing.T) {
 	})
 }
 
+// Memberlist can announce an ended process after its successor at the same address. The watcher must still follow the
+// successor, whether the predecessor is listed as alive or as having left.
+func TestAWatchFollowsTheSuccessorOfAProcessThatIsAnnouncedLate(t *testing.T) {
+	t.Parallel()
+	for _, state := range []delivery.PeerState{delivery.PeerAlive, delivery.PeerLeft} {
+		t.Run(string(state), func(t *testing.T) {
+			t.Parallel()
+			watcher, successor := watchedPair(t)
+			address := netip.MustParseAddrPort(successor.Addr())
+			predecessor := listed("predecessor", 3, address.Port())
+			predecessor.Addr = address.Addr().AsSlice()
+			if state == delivery.PeerLeft {
+				watcher.roster.goodbye(predecessor.Name, time.Now())
+			}
+
+			delegate{watcher.Memberlist, watcher.present.Load()}.NotifyJoin(predecessor)
+			fixtures.Eventually(t, "that the successor is the current process at its address", func() bool {
+				watcher.roster.mu.Lock()
+				defer watcher.roster.mu.Unlock()
+				return watcher.roster.currentByAddress()[successor.Addr()].peer.Node == 2
+			})
+			if watcher.Limit(2) == 0 {
+				t.Error("the successor gets no messages")
+			}
+			if watcher.Survey(t.Context(), nil, nil).Sightings[successor.Addr()].Vacated {
+				t.Error("a survey reports the address of the running successor as vacated")
+			}
+
+			if err := successor.halt(); err != nil {
+				t.Fatal(err)
+			}
+			fixtures.Eventually(t, "the proof of the crash", func() bool {
+				return watcher.hasProcessEnded(successor.Addr(), survey.TimedOut)
+			})
+		})
+	}
+}
+
+func TestMarkCurrent(t *testing.T) {
+	t.Parallel()
+	r := newRoster()
+	here, elsewhere := listed("here", 2, 7946), listed("elsewhere", 3, 7947)
+	r.join(here, time.Now())
+	r.join(elsewhere, time.Now())
+	r.changeWatch(r.find(2), func(w *watch) { w.shown = processEnded })
+
+	if r.markCurrent(3, here.Address()) || r.markCurrent(4, here.Address()) {
+		t.Error("markCurrent accepts a node that has not joined at the address")
+	}
+	if !r.markCurrent(2, here.Address()) {
+		t.Error("markCurrent refuses the node that has joined at the address")
+	}
+	if _, shown := r.stateAt(here.Address()); shown != nothingShown {
+		t.Errorf("after the node's answer, its watch shows %d, want nothing", shown)
+	}
+}
+
 func TestARefusalSufficesOnlyOnTheOwnMachineOrWithoutAWatch(t *testing.T) {
 	t.Parallel()
 	m := startGossip(t, 1, nil)
@@ -66,15 +125,17 @@ func TestARefusalSufficesOnlyOnTheOwnMachineOrWithoutAWatch(t *testing.T) {
 	}
 }
 
-// Each case is a peer that answers a watch, and then does something other than crash.
+// Each case is a peer that answers a watch, and then closes the connection.
 func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		answer                  pathMessage
 		resets, keepsItsAddress bool
+		hangs                   bool
 		before, want            watchResult
 	}{
 		"a crash":                    {answer: pathMessage{Node: 2, Stays: true}, want: processEnded},
+		"a crash after a timeout":    {answer: pathMessage{Node: 2, Stays: true}, hangs: true, want: processEnded},
 		"a firewall that resets":     {answer: pathMessage{Node: 2, Stays: true}, resets: true},
 		"a proxy's idle timeout":     {answer: pathMessage{Node: 2, Stays: true}, keepsItsAddress: true},
 		"a proxy that has restarted": {answer: pathMessage{Node: 2, Stays: true}, before: processEnded, resets: true},
@@ -103,13 +164,21 @@ func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
 			question, _ := m.paths.read(conn)
 			tc.answer.Kind, tc.answer.Nonce = pathHere, question.Nonce
 			m.paths.write(conn, tc.answer)
-			if !tc.keepsItsAddress {
+			if !tc.keepsItsAddress && !tc.hangs {
 				listener.Close()
 			}
 			if tc.resets {
 				conn.(*net.TCPConn).SetLinger(0)
 			}
 			conn.Close()
+			if tc.hangs {
+				unanswered, err := listener.Accept()
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer unanswered.Close()
+				listener.Close()
+			}
 
 			watching.Wait()
 			m.roster.changeWatch(peer, func(w *watch) {
