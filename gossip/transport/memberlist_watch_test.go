@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/memberlist"
+
 	"rescind/internal/network/delivery"
 	"rescind/internal/protocol/survey"
 	"rescind/internal/testing/fixtures"
@@ -21,6 +23,14 @@ func watchedPair(t *testing.T) (watcher, other peerNode) {
 		return other.transport.watches.Stats().Used == 1 && other.transport.inbound.Stats().Used == 0
 	})
 	return watcher, other
+}
+
+// listedAt is like listed, for any address.
+func listedAt(name string, node delivery.Node, address string) *memberlist.Node {
+	parsed := netip.MustParseAddrPort(address)
+	n := listed(name, node, parsed.Port())
+	n.Addr = parsed.Addr().AsSlice()
+	return n
 }
 
 func TestAWatchShowsACrash(t *testing.T) {
@@ -51,9 +61,7 @@ func TestAWatchFollowsTheSuccessorOfAProcessThatIsAnnouncedLate(t *testing.T) {
 		t.Run(string(state), func(t *testing.T) {
 			t.Parallel()
 			watcher, successor := watchedPair(t)
-			address := netip.MustParseAddrPort(successor.Addr())
-			predecessor := listed("predecessor", 3, address.Port())
-			predecessor.Addr = address.Addr().AsSlice()
+			predecessor := listedAt("predecessor", 3, successor.Addr())
 			if state == delivery.PeerLeft {
 				watcher.roster.goodbye(predecessor.Name, time.Now())
 			}
@@ -81,6 +89,29 @@ func TestAWatchFollowsTheSuccessorOfAProcessThatIsAnnouncedLate(t *testing.T) {
 	}
 }
 
+// The signal starts the successor's watch at once. Without a successor in the roster, it would start a busy loop.
+func TestAnotherNodesAnswerSignalsAChangeOnlyIfThatNodeHasJoined(t *testing.T) {
+	t.Parallel()
+	successor := startGossip(t, 2, nil)
+	m := &Memberlist{
+		roster: newRoster(), transport: successor.transport, paths: newPaths(successor.paths.ring),
+		changed: make(chan struct{}, 1),
+	}
+	m.roster.join(listedAt("predecessor", 3, successor.Addr()), time.Now())
+	predecessor := m.roster.find(3)
+
+	m.watch(t.Context(), predecessor)
+	if len(m.changed) != 0 {
+		t.Fatal("the answer of a node that has not joined signals a change")
+	}
+
+	m.roster.join(listedAt("successor", 2, successor.Addr()), time.Now())
+	m.watch(t.Context(), predecessor)
+	if len(m.changed) == 0 {
+		t.Error("the answer of a node that has joined signals no change")
+	}
+}
+
 func TestMarkCurrent(t *testing.T) {
 	t.Parallel()
 	r := newRoster()
@@ -97,6 +128,24 @@ func TestMarkCurrent(t *testing.T) {
 	}
 	if _, shown := r.stateAt(here.Address()); shown != nothingShown {
 		t.Errorf("after the node's answer, its watch shows %d, want nothing", shown)
+	}
+}
+
+func TestAGoodbyeVacatesTheAddressUntilASuccessorJoins(t *testing.T) {
+	t.Parallel()
+	m := &Memberlist{roster: newRoster()}
+	m.present.Store(&presence{})
+	first := listed("first", 2, 7946)
+	m.roster.join(first, time.Now())
+
+	m.roster.goodbye(first.Name, time.Now())
+	if !m.hasProcessEnded(first.Address(), survey.TimedOut) {
+		t.Error("the address is not vacated after a goodbye")
+	}
+
+	m.roster.join(listed("second", 3, 7946), time.Now())
+	if m.hasProcessEnded(first.Address(), survey.TimedOut) {
+		t.Error("the goodbye applies to the successor")
 	}
 }
 
@@ -140,6 +189,7 @@ func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
 		"a proxy's idle timeout":     {answer: pathMessage{Node: 2, Stays: true}, keepsItsAddress: true},
 		"a proxy that has restarted": {answer: pathMessage{Node: 2, Stays: true}, before: processEnded, resets: true},
 		"another node's crash":       {answer: pathMessage{Node: 3, Stays: true}},
+		"a replayed answer":          {answer: pathMessage{Node: 2, Stays: true, Nonce: 1}},
 		"a release without watches":  {answer: pathMessage{Node: 2}, want: unwatchable},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -162,7 +212,7 @@ func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
 			}
 			conn.Read(make([]byte, 1)) // The mark.
 			question, _ := m.paths.read(conn)
-			tc.answer.Kind, tc.answer.Nonce = pathHere, question.Nonce
+			tc.answer.Kind, tc.answer.Nonce = pathHere, question.Nonce+tc.answer.Nonce
 			m.paths.write(conn, tc.answer)
 			if !tc.keepsItsAddress && !tc.hangs {
 				listener.Close()
