@@ -3,6 +3,7 @@ package followers_test
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -159,7 +160,7 @@ func (r *recording) wantStrictUses(member *cluster.Node) {
 		}
 	}
 	for name, n := range nodes {
-		id := fmt.Sprint("new at ", member.FollowAddr(), name)
+		id := rand.Text()
 		for _, want := range []error{nil, rescind.ErrConsumed} {
 			if err := r.Consume(r.t, n, id, rescind.Strict); !errors.Is(err, want) {
 				r.t.Errorf("%s: the use of a new token returns %v, want %v", name, err, want)
