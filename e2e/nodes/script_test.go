@@ -192,7 +192,10 @@ func TestScriptThatCannotReadTheSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if err := script.Suspend(t.Context(), "eve"); token.Status(err) != http.StatusServiceUnavailable {
+	// The script also reads in the background, so it may have found the API just before the lock.
+	if err := script.Suspend(t.Context(), "eve"); err == nil {
+		l.await(api, l.mint("shop", "eve"), token.ErrSuspended)
+	} else if token.Status(err) != http.StatusServiceUnavailable {
 		t.Fatalf("the ban returns %v", err)
 	}
 
