@@ -113,6 +113,7 @@ func logOutBy(t *testing.T, g *guard.Guard, way, raw string) (status int, err er
 		request.Header.Set("Authorization", "Bearer "+raw)
 		answer := httptest.NewRecorder()
 		handler(answer, request)
+		t.Logf("%s answers %d: %s", way, answer.Code, answer.Body)
 		return answer.Code, nil
 	}
 
