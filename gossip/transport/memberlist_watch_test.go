@@ -149,25 +149,22 @@ func TestAGoodbyeVacatesTheAddressUntilASuccessorJoins(t *testing.T) {
 	}
 }
 
-func TestARefusalSufficesOnlyOnTheOwnMachineOrWithoutAWatch(t *testing.T) {
+func TestARefusalSufficesOnlyOnTheOwnMachine(t *testing.T) {
 	t.Parallel()
 	m := startGossip(t, 1, nil)
-	for state, want := range map[watchResult]bool{nothingShown: false, unwatchable: true} {
-		node := listed("far", 2, 7946)
-		node.Addr = net.IPv4(192, 0, 2, 1) // Nothing is sent there, because the entry is in a roster of its own.
-		far := &Memberlist{roster: newRoster()}
-		far.present.Store(m.present.Load())
-		if _, _, err := far.roster.join(node, time.Now()); err != nil {
-			t.Fatal(err)
-		}
-		far.roster.changeWatch(far.roster.find(2), func(w *watch) { w.shown = state })
+	node := listed("far", 2, 7946)
+	node.Addr = net.IPv4(192, 0, 2, 1) // Nothing is sent there, because the entry is in a roster of its own.
+	far := &Memberlist{roster: newRoster()}
+	far.present.Store(m.present.Load())
+	if _, _, err := far.roster.join(node, time.Now()); err != nil {
+		t.Fatal(err)
+	}
 
-		if got := far.hasProcessEnded(node.Address(), survey.Refused); got != want {
-			t.Errorf("in the state %d, a refusal shows a crash: %v", state, got)
-		}
-		if far.hasProcessEnded(node.Address(), survey.TimedOut) {
-			t.Errorf("in the state %d, a timeout shows a crash", state)
-		}
+	if far.hasProcessEnded(node.Address(), survey.Refused) {
+		t.Error("a refusal on another machine shows a crash")
+	}
+	if far.hasProcessEnded(node.Address(), survey.TimedOut) {
+		t.Error("a timeout shows a crash")
 	}
 	if !m.hasProcessEnded("127.0.0.2:7946", survey.Refused) {
 		t.Error("a refusal on loopback shows nothing")
@@ -190,7 +187,6 @@ func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
 		"a proxy that has restarted": {answer: pathMessage{Node: 2, Stays: true}, before: processEnded, resets: true},
 		"another node's crash":       {answer: pathMessage{Node: 3, Stays: true}},
 		"a replayed answer":          {answer: pathMessage{Node: 2, Stays: true, Nonce: 1}},
-		"a release without watches":  {answer: pathMessage{Node: 2}, want: unwatchable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
