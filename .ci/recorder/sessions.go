@@ -102,6 +102,8 @@ func logIn(node *cluster.Node) *clients {
 				c.sessions = append(c.sessions, s)
 			}
 		}
+		// A guard's first token adds the statement of names, whose records must not count for a session.
+		must(c.guards[retry].CheckRefresh(ctx, c.sessions[0].Tokens[0]))
 	}
 	c.due = time.Now().Add(refreshEvery)
 	return c

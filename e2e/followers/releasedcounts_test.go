@@ -15,7 +15,7 @@ import (
 	"rescind/token"
 )
 
-// Each of the lists that .ci/recorder/links.go describes has one logout or one ban, among its links and markers.
+// Each of the recorded lists with links of names has one logout or one ban, among its links and markers.
 func TestReleasedBookkeepingDoesNotShow(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *recording) {
 		if !r.HasLinks {

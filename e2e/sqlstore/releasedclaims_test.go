@@ -27,30 +27,35 @@ func TestReleasedSettingsSayWhichClaimsCount(t *testing.T) {
 				t.Parallel()
 				d := sqltest.New(t, kind)
 				admin(t, d, string(r.Read(t, "claims/"+string(kind)+".sql")))
-				wantRecordedClaims(t, verifierOfSettings(t, d))
+				v := verifierOfSettings(t, onlyRowOfSettings(t, d))
+				wantRecordedClaims(t, v)
+				wantUndatedRefresh(t, v, r)
 			})
 		}
 	})
 }
 
-// verifierOfSettings returns a verifier that has only the recorded secret, and the database's row of settings.
-func verifierOfSettings(t *testing.T, d *sqltest.Database) *token.Verifier {
+func onlyRowOfSettings(t *testing.T, d *sqltest.Database) sqllog.Settings {
 	_, rows, err := sqllog.Inspect(t.Context(), poolOf(t, d.URL()), "rescind", nil, time.Now)
 	if err != nil || len(rows) != 1 {
 		t.Fatalf("the stored settings are %v: %v", rows, err)
 	}
+	return rows[0]
+}
 
-	empty := cluster.Config{Memory: &cluster.Memory{EmptyUntil: fixtures.EmptyUntil()}, MaxLifetime: rows[0].Lifetime}
+// verifierOfSettings returns a verifier that has only the recorded secret, and a row of settings.
+func verifierOfSettings(t *testing.T, row sqllog.Settings) *token.Verifier {
+	empty := cluster.Config{Memory: &cluster.Memory{EmptyUntil: fixtures.EmptyUntil()}, MaxLifetime: row.Lifetime}
 	node := must(cluster.Open(t.Context(), empty))(t)
 	t.Cleanup(func() { node.Close() })
 
-	issuer := must(issuertext.Issuer(rows[0].Issuer, rows[0].Claims))(t)
+	issuer := must(issuertext.Issuer(row.Issuer, row.Claims))(t)
 	issuer.Algorithms = []string{"HS256"}
 	issuer.HS256Secret = recorded.Secret
 	v := must(token.NewVerifier(t.Context(), token.VerifierConfig{
 		Issuers:     []token.TrustedIssuer{issuer},
 		Checker:     node,
-		MaxLifetime: rows[0].Lifetime,
+		MaxLifetime: row.Lifetime,
 	}))(t)
 	t.Cleanup(v.Close)
 	return v
@@ -78,5 +83,21 @@ func wantRecordedClaims(t *testing.T, v *token.Verifier) {
 	refreshed := must(v.Verify(mint(jwt.MapClaims{"uid": "alice", "iat": now, "auth_time": now - 600})))(t)
 	if issuedAt := refreshed.Token.IssuedAt.Time().Unix(); issuedAt != now {
 		t.Errorf("a token with an earlier auth_time counts as issued at %d, want %d", issuedAt, now)
+	}
+}
+
+// wantUndatedRefresh checks that a refresh token needs iat exactly if the recorded release has required it.
+func wantUndatedRefresh(t *testing.T, v *token.Verifier, r *recorded.Recording) {
+	claims := jwt.MapClaims{
+		"iss": recorded.Issuer, "uid": "alice", "token_type": "refresh", "exp": time.Now().Add(time.Minute).Unix(),
+	}
+	undated := must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(recorded.Secret))(t)
+
+	var want error
+	if r.NeedsRefreshIat {
+		want = token.ErrNotReady
+	}
+	if _, err := v.ForRefresh().Verify(undated); !errors.Is(err, want) {
+		t.Errorf("a refresh token without iat gets %v, want %v", err, want)
 	}
 }

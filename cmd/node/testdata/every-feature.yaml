@@ -57,6 +57,7 @@ any:
   tokens.issuers sender-constrained: check
   tokens.issuers dpop-nonce: true
   tokens.issuers refresh-window: 1h
+  tokens.issuers allow-missing: sid
 member:
   cluster.join-timeout: 100ms
   gossip.bind: 127.0.0.1:0
@@ -67,6 +68,7 @@ member:
   issuer.refresh-mode: strict
   issuer.single-session-mode: strict
   store.empty-until: "2020-01-01T00:00:00Z"
+  tokens.change-until: "2020-01-01T00:00:00Z"
   tokens.issuers audience: api
   tokens.issuers auth-time: true
 durable:
