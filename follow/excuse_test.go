@@ -39,13 +39,11 @@ func TestAnExcuseIsAPartOfTheBound(t *testing.T) {
 	}
 }
 
-func TestAChildAsksForAnExcuseAndGetsIt(t *testing.T) {
+func TestAChildGetsItsParentsExcuse(t *testing.T) {
 	c := NewChild(ChildConfig{Name: "c", Instance: 1})
 	c.Connected(at(0))
 	hello := c.Ready().Send[0].(*Hello)
-	if hello.Newest != 10 {
-		t.Errorf("the child offers version %d, and a parent of release 0.14 needs 10", hello.Newest)
-	}
+	hello.Newest = Version + 1 // A child of release 0.15 offers this version.
 
 	feed := NewFeed(FeedConfig{Set: filter.New(filter.Options{}), State: func() ParentState { return inRollCall }})
 	feed.Publish([]progress.Stream{{Origin: 1, At: progress.Position{Epoch: 1}, Based: true}}, true)

@@ -55,11 +55,11 @@ func (t *trusted) ignores(name string, c *jws.Claims) bool {
 	return false
 }
 
-// addUnreadName also looks v up by its content if c has an ignored claim that is unreadable. Vouch reads no claim of
-// such a token in release 0.14, so records under that name exist. The result is that name, or "".
-func (v *Verified) addUnreadName(parts jws.Compact, c *claims) string {
+// addUnreadName also looks v up by its content if c has an ignored claim that is unreadable. Releases 0.14 and 0.15
+// have stored the logout of such a vouched token under that name.
+func (v *Verified) addUnreadName(parts jws.Compact, c *claims) {
 	if !slices.ContainsFunc(c.Flawed, func(f jws.FlawedClaim) bool { return !f.Flaw.Tolerable }) {
-		return ""
+		return
 	}
 
 	if v.names == nil {
@@ -67,7 +67,6 @@ func (v *Verified) addUnreadName(parts jws.Compact, c *claims) string {
 	}
 	lookup := rescind.Token{ID: parts.DerivedID(), IssuedAt: v.Token.IssuedAt}
 	v.names.ids = append(v.names.ids, name{Token: lookup, label: "jti", derived: true})
-	return lookup.ID
 }
 
 // identifierAt returns the identifier in the claim that a setting names, or "" if the setting is empty or the claim

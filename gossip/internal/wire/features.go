@@ -1,7 +1,6 @@
 package wire
 
-// feedsOutdatedBit is Heartbeat.FeedsOutdated in the byte Heartbeat.Newest. Release 0.14 also sets the bits 0x80, 0x40
-// and 0x10, which no node reads. They stay in Newest, because a relayed heartbeat must still match its signature.
+// feedsOutdatedBit is Heartbeat.FeedsOutdated in the byte Heartbeat.Newest.
 const feedsOutdatedBit = 0x20
 
 // packFeatures returns b in its wire form. For a heartbeat, that is a copy whose FeedsOutdated is encoded as a bit of

@@ -54,11 +54,6 @@ func (b *Heartbeat) HasUsedDisk() bool {
 	return slices.ContainsFunc(b.Answers, func(a Answer) bool { return a.Origin == 0 && a.Epoch == noteUsedDisk })
 }
 
-// SetKeepsCreation adds a note which says that the sender gives its list a creation record; see recordfmt.Creation. The
-// note stays in b.Answers. Only release 0.14 reads it: beside a peer without it, that release gives a new list no start
-// time.
-func (b *Heartbeat) SetKeepsCreation() { b.addNote(noteCreation, 0, 1) }
-
 // packPace adds the note in which a sender with storage announces Patient and Slowdown.
 func (b *Heartbeat) packPace() {
 	if pace := b.pace(); pace != 0 && !b.InMemory {
