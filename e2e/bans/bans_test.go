@@ -101,12 +101,6 @@ func (c *cell) brokenPromise(s setUp) string {
 
 // isKnownMiss reports whether c may have a wrong result, although its set-up does not look correct.
 func (c *cell) isKnownMiss(s setUp) bool {
-	// The last release's command only warns of a name that the API does not look up.
-	isOldCommand := s.fleet == oldHelpers || s.fleet == upgraded && c.action == ban
-	if isOldCommand && c.by.column == "CS" {
-		return true
-	}
-
 	// A guard that the server's name has shut out accepts no token, but still answers look-ups under its own name.
 	isShutOut := s.fleet == served && s.isSecondFirst
 	return isShutOut && c.by.column == "Sa" && c.outcome == wrongLookUp

@@ -66,7 +66,7 @@ type result struct {
 	rows    []row
 }
 
-// actions returns what follows a ban. Only the last release stores a ban twice, and shortening must then reach both.
+// actions returns what follows a ban. A shortened ban takes real time to end, so only the long runs have one.
 func (s *site) actions() []action {
 	if s.fleet.needsLastRelease() {
 		return []action{lift, shorten, lookUp}
@@ -84,9 +84,6 @@ func (s *site) play() result {
 	if s.fleet == upgraded {
 		s.apiProgram.stop()
 		s.secondProgram.stop()
-		if s.api.name == "" && s.second.name != "" {
-			s.second.alias = s.api.issuer() // The last release needs this alias too, to start beside the API's bans.
-		}
 		if refused := s.start(false); refused != "" {
 			s.Fatalf("%s does not start after the upgrade", refused)
 		}

@@ -178,7 +178,7 @@ func (s *site) show(p *program, own settings, iss string) {
 	}
 
 	isFollower := p != s.apiProgram && s.role.follows
-	hasAdopted := own.name == "" && !p.isOld && s.hasRow(named.name, "true")
+	hasAdopted := own.name == "" && s.hasRow(named.name, "true")
 	if !isFollower && !hasAdopted {
 		s.awaitRow(own.issuer(), isProven)
 	}

@@ -106,9 +106,8 @@ func TestRolloutKeepsEveryLoginAndLogout(t *testing.T) {
 	}
 }
 
-// A script of the last release stores a ban under the API's name, and under the default name. A back office without a
-// name looks up only the second, as long as it is of that release.
-func TestRolloutLiftsBothCopiesOfAScriptsBan(t *testing.T) {
+// The script and the back office have no name, and adopt the API's.
+func TestRolloutLiftsTheBansOfAnOldScript(t *testing.T) {
 	needLastRelease(t)
 	onEachDatabase(t, func(s *site) {
 		a := startWithLastRelease(s, shop)

@@ -17,6 +17,7 @@ import (
 
 	"rescind/guard"
 	"rescind/guard/auto"
+	"rescind/guard/followguard"
 	"rescind/guard/gossipguard"
 	"rescind/guard/sessions"
 	"rescind/guard/sqlguard"
@@ -25,6 +26,7 @@ import (
 
 var imports = map[string]func(context.Context, guard.Config) (*guard.Guard, error){
 	"auto":        auto.Open,
+	"followguard": followguard.Open,
 	"gossipguard": gossipguard.Open,
 	"sqlguard":    sqlguard.Open,
 }
