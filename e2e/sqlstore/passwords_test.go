@@ -45,6 +45,8 @@ var openers = []opener{
 	{name: "pgx", kind: sqltest.Postgres, form: postgresURL, open: byDriver("pgx")},
 	{name: "pgxpool", kind: sqltest.Postgres, form: postgresURL, open: byPgxpool},
 	{name: "pgx's settings", kind: sqltest.Postgres, form: postgresURL, open: byPgxSettings},
+	{name: "pgx's OpenDB2", kind: sqltest.Postgres, form: postgresURL, open: byOpenDB2},
+	{name: "pgxpool's New2", kind: sqltest.Postgres, form: postgresURL, open: byPgxpool2},
 	{name: "lib/pq", kind: sqltest.Postgres, form: postgresURL, open: byDriver("postgres")},
 	{name: "GORM with PostgreSQL", kind: sqltest.Postgres, form: postgresURL, open: byGORM(gormpostgres.Open)},
 	{name: "the server with PostgreSQL", kind: sqltest.Postgres, form: postgresURL, open: byServer},

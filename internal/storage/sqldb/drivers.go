@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"reflect"
+	"runtime"
 	"strings"
 	"time"
 )
@@ -61,12 +62,21 @@ func identify(conn *sql.Conn) (ofLibPQ driver.Conn, isOfPgxpool bool) {
 		}
 		pgx := findStruct[driver.Conn](reflect.ValueOf(raw), "github.com/jackc/pgx/v5/stdlib", maxWrappers)
 		if pgx.IsValid() {
-			settings := pgx.FieldByName("connConfig") // Package stdlib has settings only for a connection that it dials.
-			isOfPgxpool = !settings.IsValid() || settings.IsZero()
+			isOfPgxpool = !isDialedByStdlib(pgx)
 		}
 		return nil
 	})
 	return ofLibPQ, isOfPgxpool
+}
+
+// isDialedByStdlib reports whether pgx's package stdlib has dialed conn itself. It has settings only for such a
+// connection. That of OpenDB2 has none either, but ends with pgx's own Close instead of a release to a pgxpool.
+func isDialedByStdlib(conn reflect.Value) bool {
+	if settings := conn.FieldByName("connConfig"); settings.IsValid() && !settings.IsZero() {
+		return true
+	}
+	end := conn.FieldByName("close")
+	return end.Kind() == reflect.Func && strings.Contains(runtime.FuncForPC(end.Pointer()).Name(), "v5.(*Conn).Close")
 }
 
 // maxWrappers is how many wrappers, as for tracing or metrics, findStruct looks through.

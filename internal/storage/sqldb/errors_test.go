@@ -30,11 +30,16 @@ func TestAMissingTableIsRecognisedWithoutSQLState(t *testing.T) {
 func TestOnlyLastingFailuresOfTLSNeedAnOperator(t *testing.T) {
 	const lead = "failed to connect to `user=app database=app`:"
 	const noTLS = "\n\t127.0.0.1:5432 (db): tls error: server refused TLS connection"
+	const noTLS2 = "connect 127.0.0.1:5432 db (ssl-request): server refused or sent invalid TLS negotiation response"
 	for text, want := range map[string]bool{
 		lead + noTLS + noTLS: true,
 		lead + noTLS + "\n\t127.0.0.1:5432 (db): server error: FATAL: starting up (SQLSTATE 57P03)": false,
 		lead + " 127.0.0.1:5432 (db): tls error: EOF":                                               false,
-		"remote error: tls: certificate required":                                                   true,
+		noTLS2 + "\n" + noTLS2: true,
+		noTLS2 + "\nconnect 127.0.0.2:5432 db (dial): connection refused":                  false,
+		"connect 127.0.0.1:5432 db (tls-config): unable to read CA file":                   true,
+		"connect 127.0.0.1:5432 db (tls-config): the application's provider has timed out": false,
+		"remote error: tls: certificate required":                                          true,
 	} {
 		if got := NeedsOperator(classify(errors.New(text))); got != want {
 			t.Errorf("%q needs an operator: %v", text, got)

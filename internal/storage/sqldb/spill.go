@@ -43,7 +43,7 @@ var (
 )
 
 // spillOf judges the URL of db, whose connection has failed with err. If the driver does not show its URL, spillOf has
-// only the error's text to go by.
+// only the error to go by.
 func spillOf(db *sql.DB, err error) spill {
 	url, login := urlOf(db)
 	switch {
@@ -51,6 +51,38 @@ func spillOf(db *sql.DB, err error) spill {
 		return spillIn(url.String(), login)
 	case spilledIntoDatabase.MatchString(err.Error()):
 		return sureSpill
+	}
+	return spillInAttempts(err)
+}
+
+// spillInAttempts judges the destinations in an error of pgx's Connect2, which joins those of all its attempts. The
+// error's text omits the database's name.
+func spillInAttempts(err error) (worst spill) {
+	switch wrapper := err.(type) {
+	case interface{ Unwrap() []error }:
+		for _, attempt := range wrapper.Unwrap() {
+			worst = max(worst, spillInAttempts(attempt))
+		}
+	case interface{ Unwrap() error }:
+		worst = spillInAttempts(wrapper.Unwrap())
+	}
+
+	info := fieldOf(reflect.ValueOf(err), "Info")
+	host, database := fieldOf(info, "Host"), fieldOf(info, "Database")
+	if host.Kind() != reflect.String || database.Kind() != reflect.String {
+		return worst
+	}
+	return max(worst, spillInDestination(host.String(), database.String()))
+}
+
+func spillInDestination(host, database string) spill {
+	isSocket := strings.HasPrefix(host, "/") || strings.HasPrefix(host, "@")
+	_, afterAt, hasAt := strings.Cut(database, "@")
+	switch {
+	case !isSocket && strings.Contains(host, "@"), strings.ContainsAny(afterAt, ":/"):
+		return sureSpill
+	case hasAt:
+		return possibleSpill
 	}
 	return noSpill
 }
