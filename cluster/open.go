@@ -29,8 +29,9 @@ import (
 //   - Without Config.Members, Revoke by default succeeds once this node alone has stored the record; see Config.Ack.
 //
 // ctx applies only to the wait. If ctx ends first, Open closes the node, and the error says what the node was
-// waiting for.
+// waiting for. All statements of a node with Config.SQL keep the values of ctx, for the hooks of that pool.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
+	cfg.SQLSetup.Opening = ctx
 	n, err := Start(cfg)
 	if err != nil {
 		return nil, err

@@ -45,7 +45,7 @@ func (n *Node) openDatabase(settings store.Settings) (store.Store, error) {
 	if err != nil {
 		return store.Store{}, err
 	}
-	n.sessions = sessionstore.NewSQL(cfg.SQL, cfg.Cluster)
+	n.sessions = sessionstore.NewSQL(cfg.SQLSetup.Opening, cfg.SQL, cfg.Cluster)
 
 	own := database.Config{
 		Settings: settings, Gossip: (*delivery.GossipSettings)(cfg.Gossip), HasFollowers: cfg.Followers != nil,

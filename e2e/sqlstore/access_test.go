@@ -1,6 +1,8 @@
 package sqlstore
 
 import (
+	"database/sql"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -23,9 +25,28 @@ type site struct {
 	t *testing.T
 }
 
+func (s site) poolAs(role string) *sql.DB {
+	return poolOf(s.t, strings.Replace(s.URL(), "//"+sqltest.User, "//"+role, 1))
+}
+
 // openAs starts a replica that logs in as another role.
-func (s site) openAs(role string) (replica, error) {
-	return tryOpen(s.t, poolOf(s.t, strings.Replace(s.URL(), "//"+sqltest.User, "//"+role, 1)))
+func (s site) openAs(role string) (replica, error) { return tryOpen(s.t, s.poolAs(role)) }
+
+// hide gives tables row-level security without a policy.
+func (s site) hide(tables ...string) {
+	for _, table := range tables {
+		admin(s.t, s.Database, "ALTER TABLE "+table+" ENABLE ROW LEVEL SECURITY")
+	}
+}
+
+// applyCure runs the statements with which err ends, as the tables' owner.
+func (s site) applyCure(err error) {
+	s.t.Helper()
+	_, cure, isFound := strings.Cut(fmt.Sprint(err), "owner must also run: ")
+	if !isFound {
+		s.t.Fatalf("got the error %v, want one with statements for the owner", err)
+	}
+	must(s.RunAs(sqltest.User, cure))(s.t)
 }
 
 // logOut runs a replica as the tables' owner for one logout, and returns its log.
@@ -107,10 +128,32 @@ func TestOtherRoles(t *testing.T) {
 			s.logOut()
 			admin(s.t, s.Database, hideRows)
 			_, err := s.openAs("second")
-			wantError(s.t, err, "must also run: ")
-			_, cure, _ := strings.Cut(err.Error(), "must also run: ")
-			must(s.RunAs(sqltest.User, cure))(s.t)
+			s.applyCure(err)
 			s.wantUsable()
+		},
+		"such a login without a given key": func(s site) {
+			light.start(s.t, s.Database).Close()
+			for _, tables := range []string{"rescind_keys", "rescind_log", "rescind_keys rescind_clusters rescind_log"} {
+				s.hide(strings.Fields(tables)...)
+				_, err := light.tryStart(s.t, s.poolAs("second"))
+				s.applyCure(err)
+				must(light.tryStart(s.t, s.poolAs("second")))(s.t).Close()
+			}
+		},
+		"such a login in a command": func(s site) {
+			s.logOut()
+			s.hide("rescind_clusters")
+			_, err := sqllog.InspectKey(s.t.Context(), s.poolAs("second"), "rescind", clusterKey)
+			s.applyCure(err)
+			must(sqllog.InspectKey(s.t.Context(), s.poolAs("second"), "rescind", clusterKey))(s.t)
+		},
+		"such a login with sessions": func(s site) {
+			openLightSessions(s.t, s.Database, sessions.Config{}).guard.Close()
+			s.hide("rescind_sessions")
+			g := must(light.with(givenKey).tryStart(s.t, s.poolAs("second")))(s.t)
+			_, err := sessions.New(s.t.Context(), g.Guard, sessions.Config{})
+			s.applyCure(err)
+			sessionsOf(s.t, g.Guard, sessions.Config{}).login(s.t, "ann", sessions.Options{})
 		},
 		"a backup that holds such tables": func(s site) {
 			s.logOut()

@@ -21,7 +21,7 @@ var forcedUsers = flag.Int("sessions.users", 300, "for how many users TestParall
 
 func TestSessionsKnowTheSizeOfThePool(t *testing.T) {
 	eachDriver(t, func(t *testing.T, d *sqltest.Database, driver driverCase) {
-		if size := sessionstore.NewSQL(driver.open(t, d.DSN(), 5), "rescind").PoolSize(); size != 5 {
+		if size := sessionstore.NewSQL(t.Context(), driver.open(t, d.DSN(), 5), "rescind").PoolSize(); size != 5 {
 			t.Errorf("the size is %d, want 5", size)
 		}
 	})

@@ -63,7 +63,7 @@ func storeWithRoles(t *testing.T, d *sqltest.Database, isStandby func(query stri
 		c.demote = "SET default_transaction_read_only = on"
 		c.promote = "SET default_transaction_read_only = off"
 	}
-	return sessionstore.NewSQL(closing(t, sql.OpenDB(c)), "rescind")
+	return sessionstore.NewSQL(t.Context(), closing(t, sql.OpenDB(c)), "rescind")
 }
 
 func insertSession(t *testing.T, store sessionstore.Store) sessionstore.Row {
@@ -74,7 +74,7 @@ func insertSession(t *testing.T, store sessionstore.Store) sessionstore.Row {
 
 func TestSessionsAreReadOnlyFromAPrimary(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
-		insertSession(t, sessionstore.NewSQL(poolOf(t, d.URL()), "rescind"))
+		insertSession(t, sessionstore.NewSQL(t.Context(), poolOf(t, d.URL()), "rescind"))
 		store := storeWithRoles(t, d, func(query string) bool { return strings.Contains(query, "*/ id,") })
 		if rows, err := store.OfUser(t.Context(), "ada"); token.Status(err) != http.StatusServiceUnavailable {
 			t.Errorf("a standby has answered with %d rows and the error %v", len(rows), err)
@@ -84,7 +84,7 @@ func TestSessionsAreReadOnlyFromAPrimary(t *testing.T) {
 
 func TestPromotionAfterAQueryHidesNoSession(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
-		insertSession(t, sessionstore.NewSQL(poolOf(t, d.URL()), "rescind"))
+		insertSession(t, sessionstore.NewSQL(t.Context(), poolOf(t, d.URL()), "rescind"))
 		isPromoted := false
 		store := storeWithRoles(t, d, func(query string) bool {
 			isFirst := !isPromoted && strings.Contains(query, "rescind_sessions")
@@ -109,7 +109,7 @@ func TestSessionWritesCommitSynchronously(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	d := sqltest.New(t, sqltest.Postgres)
-	store := sessionstore.NewSQL(openByName("pgx")(t, d.DSN()+"&synchronous_commit=off", 1), "rescind")
+	store := sessionstore.NewSQL(t.Context(), openByName("pgx")(t, d.DSN()+"&synchronous_commit=off", 1), "rescind")
 	must(retrying(func() ([]sessionstore.Row, error) { return store.After(ctx, "", 1) }))(t)
 	admin(t, d, `CREATE TABLE levels (level text);
 		CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS

@@ -38,6 +38,7 @@ func (k Kind) start(ctx context.Context) (opening.Started, error) {
 		return opening.Started{}, err
 	}
 	cfg.Drivers = k.Drivers
+	cfg.SQLSetup.Opening = ctx
 	node, err := cluster.Start(cfg)
 	if err != nil {
 		return opening.Started{}, err

@@ -3,6 +3,7 @@ package sqldb
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -19,7 +20,7 @@ const webRoles = `SELECT oid FROM pg_roles WHERE rolname <> current_user AND NOT
 
 // askForAccess returns the fields of tableAccess. The grantee 0 is PUBLIC.
 var askForAccess = SQL{Postgres: `WITH web AS (` + webRoles + `)
-	SELECT format('%s.%I', relnamespace::regnamespace, relname), relrowsecurity,
+	SELECT format('%s.%I', relnamespace::regnamespace, relname), relrowsecurity, row_security_active(t.oid),
 		EXISTS (SELECT FROM pg_policy WHERE polrelid = t.oid),
 		COALESCE((SELECT string_agg(DISTINCT web.oid::regrole::text, ', ') FROM web, aclexplode(relacl)
 			WHERE grantee = web.oid AND grantee <> relowner), ''),
@@ -33,6 +34,7 @@ var askForAccess = SQL{Postgres: `WITH web AS (` + webRoles + `)
 type tableAccess struct {
 	name           string
 	hasRowSecurity bool
+	restrictsUs    bool // The row-level security applies to the connection's own role.
 	hasPolicy      bool
 
 	granted    string // These roles of the web hold a right on the table. They are quoted as identifiers.
@@ -85,13 +87,53 @@ func (p *Pool) RepairAccess(ctx context.Context) (Repair, error) {
 	return Repair{Needed: needed, Remaining: remaining}, err
 }
 
+// ErrHidden reports row-level security without a policy, under which a table looks empty and refuses every row.
+const ErrHidden Unfit = "row-level security hides tables from this role, whatever its rights"
+
+// CheckVisible returns ErrHidden, with the statements that cure it, if one of these tables is hidden from this role. It
+// changes nothing, and asks nothing of a server that has never answered.
+func (p *Pool) CheckVisible(ctx context.Context, needed ...Tables) error {
+	if server := p.server.Load(); server == nil || !server.IsPostgres {
+		return nil
+	}
+	all, err := p.readAccess(ctx)
+	if err != nil {
+		return unlessRefused(err)
+	}
+
+	for _, t := range all {
+		isHidden := t.restrictsUs && !t.hasPolicy
+		if isHidden && slices.ContainsFunc(needed, t.isAmong) {
+			return fmt.Errorf("%w; the tables' owner must also run: %s", ErrHidden, repairsOf(all))
+		}
+	}
+	return nil
+}
+
+func (t tableAccess) isAmong(tables Tables) bool {
+	_, name, _ := strings.CutLast(t.name, ".")
+	return slices.Contains(strings.Split(tables.Names, ", "), name)
+}
+
 func (p *Pool) findRepairs(ctx context.Context) (string, error) {
+	all, err := p.readAccess(ctx)
+	return repairsOf(all), err
+}
+
+func repairsOf(all []tableAccess) string {
 	var statements []string
-	var t tableAccess
-	columns := []any{&t.name, &t.hasRowSecurity, &t.hasPolicy, &t.granted, &t.inheriting}
-	_, err := p.Query(ctx, askForAccess, nil, columns, func() error {
+	for _, t := range all {
 		statements = append(statements, t.repairs()...)
+	}
+	return strings.Join(statements, " ")
+}
+
+func (p *Pool) readAccess(ctx context.Context) (all []tableAccess, err error) {
+	var t tableAccess
+	columns := []any{&t.name, &t.hasRowSecurity, &t.restrictsUs, &t.hasPolicy, &t.granted, &t.inheriting}
+	_, err = p.Query(ctx, askForAccess, nil, columns, func() error {
+		all = append(all, t)
 		return nil
 	})
-	return strings.Join(statements, " "), err
+	return all, err
 }

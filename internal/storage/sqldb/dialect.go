@@ -69,12 +69,18 @@ var (
 	}
 
 	// askForHome returns the database's name, and the quoted schema that holds the tables, or else the default one.
+	// It looks through a view, because a migration tool such as pgroll makes views of all tables for each release.
 	askForHome = SQL{
 		Postgres: `SELECT current_database(), COALESCE((SELECT relnamespace::regnamespace::text FROM pg_class
-			WHERE oid = to_regclass('rescind_log')), quote_ident(current_schema()))`,
+			WHERE relname = 'rescind_log' AND (oid = to_regclass('rescind_log') OR oid IN (` + behindView + `))
+			ORDER BY relkind = 'v' LIMIT 1), quote_ident(current_schema()))`,
 		MySQL: "SELECT DATABASE(), CONCAT('`', REPLACE(DATABASE(), '`', '``'), '`')",
 	}
 )
+
+// behindView finds what rescind_log reads, if that name stands for a view.
+const behindView = `SELECT refobjid FROM pg_depend JOIN pg_rewrite AS rule ON rule.oid = objid
+	WHERE classid = 'pg_rewrite'::regclass AND ev_class = to_regclass('rescind_log')`
 
 // Server asks the server what it is, once. The driver's type would not show that, because drivers get wrapped.
 func (p *Pool) Server(ctx context.Context) (*Server, error) {
@@ -82,7 +88,7 @@ func (p *Pool) Server(ctx context.Context) (*Server, error) {
 		return s, nil
 	}
 	var found *Server
-	err := p.use(ctx, &p.firstContact, func(c *call) (err error) {
+	err := p.use(p.withValues(ctx), &p.firstContact, func(c *call) (err error) {
 		found, err = askServer(c)
 		return err
 	})

@@ -38,6 +38,7 @@
 //	shared.go       what all users of one *sql.DB share
 //	pgxpool.go      finds the size of a pgxpool, and whether it is full
 //	dialect.go      finds out what the server is, and adapts a statement to it
+//	values.go       gives statements the values of the context with which the node was opened
 //	arguments.go    passes the arguments of a statement
 //	connections.go  borrows connections, and replaces those that a failover has spoiled
 //	backlog.go      holds statements back while abandoned ones go on at the server

@@ -29,8 +29,8 @@ var askForActivity = SQL{
 		WHERE table_schema = DATABASE()`,
 }
 
-// Recreate is Create for tables that the caller has used before. It first watches the schema for two seconds, and
-// returns an error that matches ErrNoTable as soon as that changes.
+// Recreate is Create for tables that the caller has used before, and accepts any schema. It first watches the schema
+// for two seconds, and returns an error that matches ErrNoTable as soon as that changes.
 func (p *Pool) Recreate(ctx context.Context, t Tables) error {
 	first, err := p.schemaState(ctx)
 	if err != nil {
@@ -46,7 +46,7 @@ func (p *Pool) Recreate(ctx context.Context, t Tables) error {
 			return errRestoring
 		}
 	}
-	return p.Create(ctx, t)
+	return p.create(ctx, t)
 }
 
 // schemaState returns a text that changes with the schema. It fails while pg_restore is connected.

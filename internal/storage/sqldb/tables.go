@@ -39,8 +39,39 @@ END $$;
 }
 
 // Create creates the tables unless they exist. It may return ErrConflict if another replica is creating them too, and
-// ErrNoTable while pg_restore is connected.
+// ErrNoTable while pg_restore is connected. It refuses a schema that seems to last for only one release.
 func (p *Pool) Create(ctx context.Context, t Tables) error {
+	if err := p.checkSchemaLasts(ctx); err != nil {
+		return err
+	}
+	return p.create(ctx, t)
+}
+
+const errVersionSchema Unfit = "the default schema holds only views, like one that pgroll makes for a single release " +
+	"and then drops, which would lose all logouts; run the DDL in docs/library/database.md in a schema that stays, or " +
+	"move the tables rescind_* there if they exist, as that page shows, and append that schema to search_path"
+
+// askIfOnlyViews finds a row if the quoted schema $1, or else the default one, has views and nothing else. An
+// extension's views do not count, and no tool drops the schema public.
+var askIfOnlyViews = SQL{Postgres: `SELECT count(*) FROM pg_class AS c
+	WHERE relnamespace = to_regnamespace(COALESCE(NULLIF($1, ''), quote_ident(current_schema())))
+		AND relnamespace IS DISTINCT FROM to_regnamespace('public')
+		AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')
+	HAVING bool_and(relkind = 'v')`}
+
+func (p *Pool) checkSchemaLasts(ctx context.Context) error {
+	server, err := p.Server(ctx)
+	if err != nil || !server.IsPostgres {
+		return err
+	}
+	rows, err := p.Query(ctx, askIfOnlyViews, []any{server.schema}, []any{new(int)}, nil)
+	if rows > 0 {
+		return errVersionSchema
+	}
+	return unlessRefused(err)
+}
+
+func (p *Pool) create(ctx context.Context, t Tables) error {
 	server, err := p.Server(ctx)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package sqllog
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -48,3 +49,15 @@ var (
 
 // NeedsOperator reports whether err is more than a database that is slow or unreachable.
 func NeedsOperator(err error) bool { return sqldb.NeedsOperator(err) }
+
+// blameRowSecurity returns the error with which a start fails. Hidden tables look like a lost key, lost rows or missing
+// rights, whose cures would do harm or nothing.
+func blameRowSecurity(ctx context.Context, db database, err error) error {
+	if !NeedsOperator(err) {
+		return err
+	}
+	if hidden := db.CheckVisible(ctx, LogTables, KeyTable, SettingsTable); errors.Is(hidden, sqldb.ErrHidden) {
+		return hidden
+	}
+	return err
+}

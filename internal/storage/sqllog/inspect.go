@@ -24,7 +24,7 @@ func Inspect(
 	for retries := 0; ; retries++ {
 		key, settings, err := p.inspect(ctx, givenKey, now)
 		if !errors.Is(err, sqldb.ErrNoAnswer) || retries == visitorRetries {
-			return key, settings, err
+			return key, settings, blameRowSecurity(ctx, p, err)
 		}
 	}
 }
@@ -35,7 +35,7 @@ func InspectKey(ctx context.Context, db *sql.DB, cluster string, givenKey []byte
 	for retries := 0; ; retries++ {
 		found, err := p.findList(ctx, givenKey)
 		if !errors.Is(err, sqldb.ErrNoAnswer) || retries == visitorRetries {
-			return found.key, err
+			return found.key, blameRowSecurity(ctx, p, err)
 		}
 	}
 }

@@ -53,7 +53,7 @@ func FetchKey(ctx context.Context, db *sql.DB, cluster string, isUnnamed bool, l
 		case s.setup.StoredKey != nil:
 			return s.setup, nil
 		case NeedsOperator(err):
-			return Setup{}, err
+			return Setup{}, blameRowSecurity(ctx, s.db, err)
 		case err != nil:
 			s.looks = 0
 			pause = pauses.NextBackOff()

@@ -93,7 +93,11 @@ type Log struct {
 }
 
 // Open returns a Log without using the database. The caller must close the Log.
-func Open(cfg Config) *Log { return open(cfg, newPool(cfg.DB, cfg.Cluster)) }
+func Open(cfg Config) *Log {
+	db := newPool(cfg.DB, cfg.Cluster)
+	db.KeepValuesOf(cfg.Opening)
+	return open(cfg, db)
+}
 
 func open(cfg Config, db database) *Log {
 	cfg.EmptyWait = cmp.Or(cfg.EmptyWait, defaultEmptyWait)

@@ -218,6 +218,7 @@ func (*node) Using(_ context.Context, _ sqldb.Tables, use func() error) error { 
 func (*node) RepairAccess(context.Context) (sqldb.Repair, error) {
 	return sqldb.Repair{}, nil
 }
+func (*node) CheckVisible(context.Context, ...sqldb.Tables) error                     { return nil }
 func (*node) UnsafeSetting(context.Context) (string, error)                           { return "", nil }
 func (*node) Lag() error                                                              { return nil }
 func (*node) publications(context.Context) string                                     { return "" }

@@ -1,11 +1,18 @@
 package sqllog
 
-import "rescind/internal/base/secret"
+import (
+	"context"
+
+	"rescind/internal/base/secret"
+)
 
 // Setup is what a replica knows about its list besides the name and the key. The zero value suits a replica whose
 // operator has given both.
 type Setup struct {
 	secret.Redacted[*Setup]
+
+	// Opening is the context with which the application has opened the replica, or nil. All statements get its values.
+	Opening context.Context
 
 	// IsUnnamed says that the operator has set no name. Such a replica founds no list beside another one.
 	IsUnnamed bool

@@ -54,6 +54,7 @@ func Start(ctx context.Context, cfg *config.Config, opts Options) (Node, error) 
 		return nil, err
 	}
 	c.Drivers = drivers.All
+	c.SQLSetup.Opening = ctx
 	member, err := cluster.Start(c)
 	if err != nil {
 		return nil, err
