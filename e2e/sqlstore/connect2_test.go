@@ -39,6 +39,7 @@ func TestMistakesInAURLFailTheStartWithEveryPoolOfPgx(t *testing.T) {
 	for _, c := range []struct{ name, old, new, want string }{
 		{"a spilled password", sqltest.Password, "P@hunter2/x", badURL},
 		{"a password that spills into two hosts", sqltest.Password, "P@hunter2,x@y", badURL},
+		{"a password with two @", sqltest.Password, "P@@hunter2", badURL},
 		{"a bad escape", sqltest.Password, "hunter2%zz", badURL},
 		{"a bad parameter", "sslmode=disable", "sslmode=maybe", badURL},
 		{"a wrong password", sqltest.Password, "hunter2", "check the user, the password"},
@@ -71,11 +72,10 @@ func TestAnOutageIsNoMistakeInTheURLOfConnect2(t *testing.T) {
 	const refused, hidden = "connection refused", "the driver's error is hidden"
 	fill := strings.NewReplacer("PASSWORD", sqltest.Password, "ADDR", must(proc.FreeAddr())(t)).Replace
 	for dsn, want := range map[string]string{
-		"postgres://app%40server:PASSWORD@ADDR/app":    refused,
-		"postgres://app:PASSWORD@absent.invalid/app":   "lookup absent.invalid",
-		"postgres://app:PASSWORD@%40absent-socket/app": refused,
-		"postgres://app:PASSWORD@ADDR/app@shop":        hidden,
-		"postgres://app:P@PASSWORD/PASSWORD@db":        hidden,
+		"postgres://app%40server:PASSWORD@ADDR/app":  refused,
+		"postgres://app:PASSWORD@absent.invalid/app": "lookup absent.invalid",
+		"postgres://app:PASSWORD@ADDR/app@shop":      hidden,
+		"postgres://app:P@PASSWORD/PASSWORD@db":      hidden,
 	} {
 		for _, open := range []func(*testing.T, string) (*sql.DB, error){byOpenDB2, byPgxpool2} {
 			_, err := sqldb.New(closing(t, must(open(t, fill(dsn)))(t))).Server(t.Context())

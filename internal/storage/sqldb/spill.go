@@ -75,11 +75,13 @@ func spillInAttempts(err error) (worst spill) {
 	return max(worst, spillInDestination(host.String(), database.String()))
 }
 
+// spillInDestination takes an abstract socket for a mistake, because a password that ends with an @ gives the same
+// host, and is far more common.
 func spillInDestination(host, database string) spill {
-	isSocket := strings.HasPrefix(host, "/") || strings.HasPrefix(host, "@")
+	isPath := strings.HasPrefix(host, "/")
 	_, afterAt, hasAt := strings.Cut(database, "@")
 	switch {
-	case !isSocket && strings.Contains(host, "@"), strings.ContainsAny(afterAt, ":/"):
+	case !isPath && strings.Contains(host, "@"), strings.ContainsAny(afterAt, ":/"):
 		return sureSpill
 	case hasAt:
 		return possibleSpill
