@@ -7,6 +7,7 @@ import (
 
 	"rescind/internal/base/retry"
 	"rescind/internal/network/delivery"
+	"rescind/internal/protocol/survey"
 )
 
 // This file adds NATS to the network of virtualnet_test.go.
@@ -116,11 +117,13 @@ func (c *virtualNATS) Status() delivery.Status {
 	return s
 }
 
-func (c *virtualNATS) Server() uint32 {
+func (c *virtualNATS) Server() survey.NATSServer {
 	virtualNet.Lock()
 	defer virtualNet.Unlock()
-	return c.serverID
+	return survey.NATSServer{ID: c.serverID, IsAlone: true}
 }
+
+func (*virtualNATS) MoveTo(context.Context, survey.NATSServer) {}
 
 // Survey succeeds once the connection has been up for three seconds.
 func (c *virtualNATS) Survey(ctx context.Context) (err error) {

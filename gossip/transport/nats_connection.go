@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind/internal/network/natsconn"
+	"rescind/internal/protocol/survey"
 )
 
 // link caches the state of the connection to the NATS server, so that readers never wait for the NATS client's lock.
@@ -20,11 +20,13 @@ type link struct {
 	mu         sync.Mutex // mu serializes calls of link.refresh, so that a stale reading cannot overwrite a newer one.
 	reconnects uint64     // the NATS client's count at the latest refresh; guarded by mu
 	up         atomic.Bool
-	serverID   atomic.Uint32          // see NATS.Server
 	maxPayload atomic.Int64           // the server's message size limit in bytes
 	server     atomic.Pointer[string] // the host:port of the latest connection
 	upSince    atomic.Int64           // when the connection last came up or recovered, in Unix nanoseconds
 	refused    atomic.Bool            // The server has denied access to a subject, and no probe has passed since.
+
+	identity     atomic.Pointer[survey.NATSServer] // the server of the latest connection, or nil
+	spansServers atomic.Bool                       // A probe has arrived that was published at another server.
 
 	login         atomic.Pointer[string] // why authentication with the server fails, or nil
 	loginsRefused atomic.Uint64
@@ -45,7 +47,9 @@ func (l *link) refresh(conn *nats.Conn) {
 		l.maxPayload.Store(conn.MaxPayload())
 		server := conn.ConnectedAddr() // The URL might contain a token, so use the address.
 		l.server.Store(&server)
-		l.serverID.Store(crc32.ChecksumIEEE([]byte(conn.ConnectedServerId())))
+		if identity, ok := identify(conn); ok {
+			l.identity.Store(&identity)
+		}
 	}
 
 	// The client may reconnect before it reports the loss. Only its count shows such a gap.

@@ -160,7 +160,15 @@ func (n *NATS) probe(ctx context.Context) error {
 	if err := n.publishProbes(conn, number, subjects); err != nil {
 		return err
 	}
-	return n.awaitProbes(ctx, number, subjects)
+	if err := n.awaitProbes(ctx, number, subjects); err != nil {
+		return err
+	}
+
+	from, to := conn.ConnectedServerId(), n.conn.Load().ConnectedServerId()
+	if from != to && from != "" && to != "" {
+		n.link.spansServers.Store(true)
+	}
+	return nil
 }
 
 // subjects returns the subjects to which this node subscribes.

@@ -20,6 +20,10 @@ const (
 		"(RESCIND_GOSSIP_ADVERTISE); if RESCIND_NATS_URL is set, that server must be reachable"
 	cureSize = "give the replicas a database (guard.Config.DB, or store.url for 'rescind serve'), or run fewer; raising " +
 		"RESCIND_CLUSTER_MAX_MEMBERS also works, but each replica adds load on all others"
+
+	// cureNATSAlone needs neither DNS nor an admin port. Under serve, a replica takes absent members for stopped.
+	cureNATSAlone = "repair NATS, or the network to it; if those replicas have stopped for good, roll out " +
+		"RESCIND_CHECKS_ON_STALE=serve, which forgets them and keeps the list, and remove it in a second rollout"
 )
 
 // cures holds the advice that the log adds to each kind of Reason.
@@ -37,16 +41,24 @@ var cures = map[store.ReasonKind]string{
 // replicaProblems reports the lasting problems of a replica in memory. Most embedded replicas have no admin port, so
 // each problem goes to the log, together with the variable that cures it. Only the loop uses a replicaProblems.
 type replicaProblems struct {
-	log *slog.Logger
+	log       *slog.Logger
+	hasGossip bool
 
 	unready, blocked, provisional, minority, unconfirmed store.Episode
 	refused, nearlyFull                                  store.Episode
 }
 
+func (p *replicaProblems) cureFor(kind store.ReasonKind) string {
+	if kind == store.ReasonMinority && !p.hasGossip {
+		return cureNATSAlone
+	}
+	return cures[kind]
+}
+
 // withoutList logs why the replica holds no list. It returns an error if a foreign node on NATS has blocked the start
 // for so long that the node is probably part of another application, or if the cluster stays full.
 func (p *replicaProblems) withoutList(now time.Duration, why store.Reason, isBlockedOnNATS bool) error {
-	cure := cures[why.Kind]
+	cure := p.cureFor(why.Kind)
 	isRefused := why.Kind == store.ReasonNoRoom
 	if p.refused.Lasted(now, isRefused) >= refusedFor {
 		return fmt.Errorf("the cluster has reached cluster.max-members (in Go: cluster.Config.MaxMembers): %s", cure)
@@ -68,7 +80,7 @@ func (p *replicaProblems) withoutList(now time.Duration, why store.Reason, isBlo
 func (p *replicaProblems) withList(now time.Duration, d *gossip.Decisions) (reasons []store.Reason) {
 	report := func(e *store.Episode, r store.Reason) {
 		if reasons = append(reasons, r); e.IsDue(now, store.LastingAfter) {
-			p.log.Error(r.Text, "cure", cures[r.Kind])
+			p.log.Error(r.Text, "cure", p.cureFor(r.Kind))
 		}
 	}
 	if p.provisional.Lasted(now, d.Provisional) >= store.LastingAfter {

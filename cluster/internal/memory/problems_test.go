@@ -52,6 +52,17 @@ func TestReplicasWarnOfTheLimit(t *testing.T) {
 	wantWarnings("after a refusal", 2)
 }
 
+func TestAMinorityLogsACureThatItsTransportAllows(t *testing.T) {
+	for hasGossip, want := range map[bool]string{true: "RESCIND_GOSSIP_JOIN", false: "RESCIND_CHECKS_ON_STALE=serve"} {
+		var log bytes.Buffer
+		problems := replicaProblems{log: slog.New(slog.NewTextHandler(&log, nil)), hasGossip: hasGossip}
+		problems.withList(time.Second, &gossip.Decisions{Minority: true, Provisional: true})
+		if !strings.Contains(log.String(), want) {
+			t.Errorf("with gossip: %v, the log omits %s:\n%s", hasGossip, want, &log)
+		}
+	}
+}
+
 func TestAListThatStaysProvisionalIsReportedAfterAMinute(t *testing.T) {
 	var log bytes.Buffer
 	problems := replicaProblems{log: slog.New(slog.NewTextHandler(&log, nil))}

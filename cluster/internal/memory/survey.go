@@ -10,6 +10,7 @@ import (
 
 	"rescind/gossip"
 	"rescind/internal/base/retry"
+	"rescind/internal/protocol/survey"
 )
 
 // surveyor asks the transports what they see of other replicas. A survey blocks on DNS lookups and connections, so
@@ -31,6 +32,7 @@ type surveyor struct {
 type surveyRequest struct {
 	at               time.Duration
 	reached, missing []gossip.Origin
+	server           survey.NATSServer // See gossip.Decisions.WantedServer.
 }
 
 // Step tells the core that a survey has ended, so that it greets the replicas that the survey may have found.
@@ -49,7 +51,7 @@ func (s *surveyor) exchange(core *gossip.Core, now time.Duration) {
 		s.members, s.isDue = members, s.isDue || members > s.members
 	}
 	if s.request, s.result = nil, nil; s.isDue || core.InMemory().Decisions().WantsSurvey {
-		s.request = &surveyRequest{at: now}
+		s.request = &surveyRequest{at: now, server: core.InMemory().Decisions().WantedServer}
 		s.request.reached, s.request.missing = core.InMemory().SurveyTargets(now)
 		select {
 		case s.wake <- struct{}{}:
@@ -70,9 +72,9 @@ func (s *surveyor) run(ctx context.Context) {
 		if request == nil {
 			continue
 		}
-		survey := s.take(ctx, request)
+		result := s.take(ctx, request)
 		s.mu.Lock()
-		s.result = &survey
+		s.result = &result
 		s.mu.Unlock()
 		s.member.Wake()
 		retry.Pause(ctx, began+gossip.SurveyEvery-replica.SteadyClock())
@@ -86,18 +88,23 @@ func (s *surveyor) takeRequest() (r *surveyRequest) {
 	return r
 }
 
-func (s *surveyor) take(ctx context.Context, r *surveyRequest) (survey gossip.Survey) {
+func (s *surveyor) take(ctx context.Context, r *surveyRequest) (result gossip.Survey) {
 	var natsError error
-	var nats sync.WaitGroup
-	if s.member.NATS() != nil {
-		nats.Go(func() { natsError = s.member.NATS().Survey(ctx) })
+	var natsSurvey sync.WaitGroup
+	if nats := s.member.NATS(); nats != nil {
+		natsSurvey.Go(func() {
+			if r.server.ID != 0 {
+				nats.MoveTo(ctx, r.server)
+			}
+			natsError = nats.Survey(ctx)
+		})
 	}
 	if s.member.Memberlist() != nil {
-		survey = s.member.Memberlist().Survey(ctx, r.reached, r.missing)
+		result = s.member.Memberlist().Survey(ctx, r.reached, r.missing)
 	}
-	nats.Wait()
-	survey.At = r.at
-	survey.HasNATS = s.member.NATS() != nil
-	survey.NATSError = natsError
-	return survey
+	natsSurvey.Wait()
+	result.At = r.at
+	result.HasNATS = s.member.NATS() != nil
+	result.NATSError = natsError
+	return result
 }
