@@ -20,8 +20,7 @@ type script struct {
 // newScript starts n replicas one after another, so that the first is the oldest. They have fixed seeds.
 func newScript(t *testing.T, n int) (s script, replicas []*replica) {
 	t.Parallel()
-	s = script{newDay(0), t}
-	s.size, s.nats, s.loss, s.dnsLag, s.fixedSeeds, s.seedList = n, false, 0, 0, false, nil
+	s = script{newDay(0, n), t}
 	for range n {
 		s.start().startedAt = -forGood
 		s.must(s.until(10*time.Second, s.hasOneList))
@@ -162,8 +161,8 @@ func TestAGoodbyeFromTheMajorityHelpsNoMinority(t *testing.T) {
 func TestAPartitionDuringAStartLeavesOneList(t *testing.T) {
 	t.Parallel()
 	for at := 14 * time.Second; at < 17*time.Second; at += 200 * time.Millisecond {
-		s := script{newDay(0), t}
-		s.nats, s.loss, s.fixedSeeds, s.seedList = false, 0, true, []string{"r1", "r2", "unused"}
+		s := script{newDay(0, 3), t}
+		s.fixedSeeds, s.seedList = true, []string{"r1", "r2", "unused"}
 		first, second := s.start(), s.start()
 		s.must(s.wait(at))
 		s.wallIn(rejecting, first)
@@ -264,5 +263,53 @@ func TestRefusalsDoNotShowThatInheritedMembersAreGone(t *testing.T) {
 	s.pause(30 * time.Second)
 	if s.serves(added) {
 		t.Error("the new replica serves")
+	}
+}
+
+// The successor takes the lost replica's place in DNS, so the answer keeps its size, like one that is truncated.
+func TestHalfAreLostAndReplacedWithinASecond(t *testing.T) {
+	for _, size := range []int{2, 4} {
+		for _, gap := range []time.Duration{fleetTick, 500 * time.Millisecond, time.Second} {
+			t.Run(fmt.Sprint(size, " ", gap), func(t *testing.T) {
+				s, replicas := newScript(t, size)
+				s.fixedSeeds, s.seedList = false, nil
+				s.pause(3 * time.Second)
+				for _, r := range replicas[:size/2] {
+					s.vanish(r, 0)
+					s.after(gap, func() { s.start() })
+				}
+				s.pause(15 * time.Second)
+				if !all(s.replicas, s.confirms)() {
+					t.Error("a replica confirms no logout")
+				}
+			})
+		}
+	}
+}
+
+func TestAStalledStartListensAgain(t *testing.T) {
+	s, _ := newNATSScript(t, oneServer, 0, 0)
+	added := s.start()
+	added.readsAt = forGood
+	s.pause(2 * fleetTick) // Its first survey has begun.
+	s.freeze(added, 12*time.Second, 300*time.Millisecond)
+	s.must(s.until(20*time.Second, func() bool { return added.announcedAt != 0 }))
+	if !added.hasCopied {
+		t.Error("the replica has started a second list")
+	}
+}
+
+func TestANewReplicaWithAWrongClockStartsNoSecondList(t *testing.T) {
+	for _, by := range []time.Duration{-2 * time.Minute, 2 * time.Minute} {
+		t.Run(fmt.Sprint(by), func(t *testing.T) {
+			s, _ := newNATSScript(t, oneServer, 0, 0)
+			added := s.start()
+			s.skewClock(added, by, 20*time.Second)
+			s.pause(15 * time.Second)
+			if _, isOff := added.core.ClockOff(s.now); !isOff || added.announcedAt != 0 {
+				t.Errorf("the replica knows that its clock is wrong: %v; it holds a list since %v", isOff, added.announcedAt)
+			}
+			s.must(s.recover())
+		})
 	}
 }

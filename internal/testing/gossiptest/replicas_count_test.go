@@ -83,7 +83,7 @@ func (f *fleet) confirms(r *replica) bool {
 			holders = append(holders, q.origin)
 		}
 	}
-	return isReady(r) && r.core.InMemory().Decisions().Confirms(f.ack(), holders)
+	return isReady(r) && r.core.InMemory().Decisions().Confirms(r.ack(), holders)
 }
 
 func strangers(n int, response survey.Response) map[string]survey.Response {
@@ -125,6 +125,10 @@ func TestReplicasStartAList(t *testing.T) {
 			platform: platform{fixedSeeds: true, strangers: strangers(1, survey.Refused)}},
 		"a dead fixed seed": {replicas: 2, first: true, seconds: 15,
 			platform: platform{fixedSeeds: true, strangers: strangers(1, survey.TimedOut)}},
+		"old pods in a mesh": {replicas: 1, first: true, seconds: 3, isUndated: true, provisional: true,
+			platform: platform{strangers: strangers(3, survey.Reset)}},
+		"a broken sidecar beside running replicas": {replicas: 1, first: true, seconds: never,
+			platform: platform{strangers: strangers(3, survey.TimedOut)}},
 		"old pods without Rescind": {replicas: 1, first: true, seconds: 3, isUndated: true, provisional: true,
 			platform: platform{strangers: strangers(3, survey.Refused)}},
 	} {
@@ -256,15 +260,15 @@ func TestAMinorityRejects(t *testing.T) {
 			s.platform = tc.platform
 			replicas := s.running(tc.size)
 			majority, minority := replicas[:tc.size-tc.cutOff], replicas[tc.size-tc.cutOff:]
-			for _, r := range minority {
-				r.natsServer = 2
+			if s.splitsNATS {
+				s.splitNATS(minority...)
 			}
 			s.wait(10 * time.Second)
 			s.cutOff(forGood, minority...)
 			s.throughout(11*time.Second, "the majority serves", all(majority, s.serves))
 			for i := range 2 { // Replicas that join the minority do not help it, before or after cluster.forget-after.
 				r := s.start()
-				r.apart, r.natsServer, minority = true, 2, append(slices.Clip(minority), r)
+				r.apart, r.natsServer, minority = true, len(s.servers)-1, append(slices.Clip(minority), r)
 				s.throughout(35*time.Second, fmt.Sprint("only the majority works, round ", i), func() bool {
 					return all(majority, s.serves)() && all(majority, s.confirms)() &&
 						all(minority, not(s.serves))() && all(minority, not(s.confirms))()
@@ -477,11 +481,8 @@ func (f *fleet) injectPlatformFault() time.Duration {
 		f.dnsUpAt = f.now + length
 	default:
 		apart := []*replica{victim, f.anyReplica()}
-		f.splitsNATS = f.rng.IntN(2) == 0
-		for _, r := range f.replicas {
-			if r.natsServer = 1; f.splitsNATS && slices.Contains(apart, r) {
-				r.natsServer = 2
-			}
+		if f.splitsNATS = f.rng.IntN(2) == 0; f.splitsNATS {
+			f.splitNATS(apart...)
 		}
 		_ = f.pass(time.Second) // The replicas announce their servers. The oracle keeps any error.
 		f.cutOff(length, apart...)

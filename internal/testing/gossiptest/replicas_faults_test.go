@@ -18,12 +18,15 @@ func TestSimFaultsInMemory(t *testing.T) {
 	t.Parallel()
 	var judged, logouts int
 	for seed := *firstReplicaSeed; seed < *firstReplicaSeed+*faultSeeds; seed++ {
-		d := newDay(uint64(seed))
+		d := randomDay(uint64(seed))
 		if err := d.run(); err != nil {
 			d.noteDecisions()
 			t.Errorf("seed %d at %v: %v\n%s", seed, d.now, err, strings.Join(d.oracle.history, "\n"))
 		}
 		judged, logouts = judged+d.record.judged, logouts+len(d.record.logouts)
+		if (seed+1)%500 == 0 {
+			t.Logf("seed %d is done", seed)
+		}
 	}
 	t.Logf("%d seeds, %d good requests that had to be served, %d confirmed logouts", *faultSeeds, judged, logouts)
 	if min(judged, logouts) == 0 && *faultSeeds > 1 {
@@ -40,23 +43,41 @@ type day struct {
 	endsAt    time.Duration              // when the latest fault ends
 }
 
-func newDay(seed uint64) *day {
+// newDay returns a day of replicas that find each other by gossip and DNS, on a network without packet loss.
+func newDay(seed uint64, size int) *day {
 	f := newFleet(seed)
-	d := &day{fleet: f, size: pick(f, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5), actions: map[time.Duration][]func(){}}
-	if seed%50 == 39 {
+	f.gossip, f.nats, f.reject, f.listsUnready = true, false, true, true
+	f.loss, f.walls = 0, map[string]*wall{}
+	f.record = &faultRecord{backAt: map[*replica]time.Duration{}, excusedAt: map[*replica]time.Duration{}, voidAt: f.now}
+	return &day{fleet: f, size: size, actions: map[time.Duration][]func(){}}
+}
+
+// randomDay returns a day with a random size, transport and platform.
+func randomDay(seed uint64) *day {
+	d := newDay(seed, 0)
+	f := d.fleet
+	if d.size = pick(f, 2, 2, 2, 2, 3, 3, 3, 3, 4, 4, 5); seed%50 == 39 {
 		d.size = 9 // Such a fleet sends slow heartbeats.
 	}
-	f.gossip, f.nats, f.reject, f.listsUnready = true, f.rng.IntN(8) == 0, true, true
-	f.loss, f.walls = pick(f, 0, 0, 0.01), map[string]*wall{}
-	f.record = &faultRecord{backAt: map[*replica]time.Duration{}, excusedAt: map[*replica]time.Duration{}, voidAt: f.now}
-	if f.fixedSeeds = f.rng.IntN(2) == 0; f.fixedSeeds {
+	f.gossip = f.rng.IntN(5) < 3
+	f.nats = !f.gossip || f.rng.IntN(6) == 0
+	if f.nats && f.rng.IntN(2) == 0 {
+		f.setServers(3, true, f.rng.IntN(2) == 0)
+	}
+	f.loss = pick(f, 0, 0, 0.01)
+
+	switch {
+	case !f.gossip:
+	case f.rng.IntN(5) < 2:
+		f.fixedSeeds = true
 		for i := range d.size {
 			f.seedList = append(f.seedList, fmt.Sprint("r", i+1))
 		}
-	} else {
-		f.dnsLag = pick(f, 0, 5*time.Second, 30*time.Second)
+	default:
+		f.dnsLag = pick(f, 0, 0, 5*time.Second, 30*time.Second)
 	}
-	f.note("fixed seeds: %v; DNS lags by %v; NATS: %v; loss: %v", f.fixedSeeds, f.dnsLag, f.nats, f.loss)
+	f.note("%d replicas; gossip: %v; fixed seeds: %v; DNS lags by %v; NATS: %v, on %d servers such as %+v; loss: %v",
+		d.size, f.gossip, f.fixedSeeds, f.dnsLag, f.nats, len(f.servers), f.servers[0].NATSServer, f.loss)
 	return d
 }
 
@@ -66,7 +87,7 @@ func (f *fleet) noteDecisions() {
 		d := r.core.InMemory().Decisions()
 		f.note("%s: list %v, majority %v, %d voters, misses %v, out of touch %v, %d logouts wait; %s; %s", r.name,
 			r.core.InMemory().ListStart(), d.Majority, len(d.Voters), d.MissingMembers, f.outOfTouch(r), len(r.waiting),
-			d.Obstacle(f.ack()), d.Evidence())
+			d.Obstacle(r.ack()), d.Evidence())
 	}
 }
 
@@ -125,10 +146,12 @@ func (d *day) startFleet() error {
 	switch d.rng.IntN(12) {
 	case 0:
 		for _, r := range d.replicas {
-			d.raise(wall{stopsIn: true, stopsOut: true, response: survey.Refused}, 20*time.Second, r)
+			d.raise(wall{stopsIn: true, stopsOut: true, response: survey.Refused, stopsNATS: !d.gossip}, 20*time.Second, r)
 		}
 	case 1:
 		d.after(d.upTo(5*time.Second), d.injectLoss)
+	case 2:
+		d.stall(d.replicas[0])
 	}
 	return d.recover()
 }
@@ -171,7 +194,11 @@ func (d *day) injectFault() {
 	if len(d.replicas) == 0 {
 		return
 	}
-	switch d.rng.IntN(10) {
+	if d.nats && d.rng.IntN(3) == 0 {
+		d.injectNATSFault()
+		return
+	}
+	switch d.rng.IntN(13) {
 	case 0, 1:
 		d.replace(d.crash, d.victims(len(d.replicas)-1)...)
 	case 2, 3:
@@ -180,6 +207,13 @@ func (d *day) injectFault() {
 		d.rollOut(pick(d.fleet, d.crash, d.stop))
 	case 5:
 		d.scaleUp(1 + d.rng.IntN(2))
+	case 6:
+		d.replaceMachines(d.victims(len(d.replicas) / 2)...)
+	case 8:
+		running := len(d.replicas)
+		if d.scaleUp(1); len(d.replicas) > running {
+			d.stall(d.replicas[running])
+		}
 	default:
 		d.injectLoss()
 	}
@@ -193,12 +227,114 @@ func (d *day) victims(n int) []*replica {
 	return replicas[:1+d.rng.IntN(max(1, n))]
 }
 
-func (d *day) injectLoss() {
-	half := len(d.replicas) / 2
-	victims, length := d.victims(half), pick(d.fleet, d.upTo(8*time.Second), d.upTo(40*time.Second))+fleetTick
-	d.record.lose(d.fleet, victims, length)
+// faultLength returns the length of a fault that begins now.
+func (d *day) faultLength() time.Duration {
+	length := pick(d.fleet, d.upTo(8*time.Second), d.upTo(40*time.Second)) + fleetTick
 	d.endsAt = d.now + length
-	switch d.rng.IntN(7) {
+	return length
+}
+
+// replaceMachines loses the replicas' machines. The platform drops them from DNS, and starts successors in a second.
+func (d *day) replaceMachines(victims ...*replica) {
+	d.record.loseAndUnlist(d.fleet, victims)
+	for _, r := range victims {
+		d.vanish(r, 0)
+		d.after(d.upTo(time.Second), func() { d.succeed(r) })
+	}
+}
+
+func (d *day) skewClock(r *replica, by, length time.Duration) {
+	d.note("the clock of %s steps by %v until %v", r.name, by, d.now+length)
+	d.record.hit(d.fleet, r, length)
+	r.skew += by
+	d.after(length, func() { r.skew -= by })
+}
+
+func hasWrongClock(r *replica) bool { return r.skew.Abs() > time.Second }
+
+// stall freezes r at some point of its start. When it wakes up, its timers fire before it reads its messages.
+func (d *day) stall(r *replica) {
+	d.after(pick(d.fleet, d.upTo(30*time.Millisecond), d.upTo(4*time.Second)), func() {
+		if r.core != nil {
+			d.freeze(r, d.faultLength(), d.upTo(300*time.Millisecond))
+		}
+	})
+}
+
+func (d *day) freeze(r *replica, length, readsAfter time.Duration) {
+	d.note("%s stalls until %v", r.name, d.now+length)
+	d.record.lose(d.fleet, []*replica{r}, length)
+	r.thawsAt = max(r.thawsAt, d.now+length)
+	r.readsAt = r.thawsAt + readsAfter
+	d.after(length, func() {})
+}
+
+// injectNATSFault restarts or cuts off servers of NATS.
+func (d *day) injectNATSFault() {
+	s, length := pick(d.fleet, d.servers...), d.faultLength()
+	kinds := 3
+	if len(d.servers) > 1 {
+		kinds = 6
+	}
+	switch d.rng.IntN(kinds) {
+	case 0:
+		d.restartNATS(length, s)
+	case 1: // A machine reboots, or is drained.
+		victims := d.victims(len(d.replicas) / 2)
+		d.restartNATS(length, s)
+		d.replace(pick(d.fleet, d.crash, d.stop), victims...)
+	case 2: // The servers restart one after another, or a single one three times.
+		for i := range 3 {
+			d.after(time.Duration(i)*length/3, func() { d.restartNATS(d.upTo(length/3), d.servers[i%len(d.servers)]) })
+		}
+	case 3:
+		d.restartNATS(length, d.servers...)
+	case 4:
+		d.cutRoutes(s, length)
+	case 5:
+		d.cutOffZone(s, length, d.victims(len(d.replicas)/2)...)
+	}
+}
+
+func (d *day) restartNATS(downFor time.Duration, servers ...*natsServer) {
+	downFor = max(downFor, fleetTick)
+	for _, s := range servers {
+		d.restartServer(s, downFor)
+	}
+	d.record.loseServers(d.fleet, downFor)
+	d.after(downFor, func() {})
+}
+
+// cutRoutes splits s from the other servers, while all replicas can still reach all servers.
+func (d *day) cutRoutes(s *natsServer, length time.Duration) {
+	d.note("%s has no routes until %v", s.address, d.now+length)
+	s.routesAt = max(s.routesAt, d.now+length)
+	d.record.splitServers(d.fleet, length)
+	d.after(length, func() {})
+}
+
+// cutOffZone puts s and the replicas behind one wall.
+func (d *day) cutOffZone(s *natsServer, length time.Duration, replicas ...*replica) {
+	d.note("%s is behind the next wall", s.address)
+	w := d.raise(wall{stopsIn: true, stopsOut: true, stopsNATS: true}, length, replicas...)
+	d.walls[s.address] = w
+	d.after(length, func() {
+		if d.walls[s.address] == w {
+			delete(d.walls, s.address)
+		}
+	})
+	d.record.loseServers(d.fleet, length)
+	d.record.lose(d.fleet, replicas, length)
+}
+
+func (d *day) injectLoss() {
+	victims, length := d.victims(len(d.replicas)/2), d.faultLength()
+	d.record.lose(d.fleet, victims, length)
+	kinds := 7
+	if !d.gossip {
+		kinds = 4 // The other walls stop only gossip.
+	}
+	switch d.rng.IntN(kinds) {
 	case 0, 1:
 		for _, r := range victims {
 			d.vanish(r, length)
@@ -223,7 +359,7 @@ func (d *day) injectLoss() {
 }
 
 // raise puts the replicas' addresses behind a wall for the given time.
-func (d *day) raise(w wall, length time.Duration, replicas ...*replica) {
+func (d *day) raise(w wall, length time.Duration, replicas ...*replica) *wall {
 	if len(d.walls) == 0 {
 		d.record.walledAt = d.now
 	}
@@ -237,13 +373,14 @@ func (d *day) raise(w wall, length time.Duration, replicas ...*replica) {
 			}
 		})
 	}
+	return &w
 }
 
 // crash kills a process. A container's address soon drops packets, while a machine's goes on refusing.
 func (d *day) crash(r *replica) {
 	d.record.end(d.fleet, r, nextLossAfter)
 	meetsOnlyOnNATS := func(q *replica) bool { return d.nats && (q.mesh != r.mesh || d.areApart(q, r)) && isReady(q) }
-	if slices.ContainsFunc(d.replicas, meetsOnlyOnNATS) { // Without a connection, a crash looks like a loss.
+	if !d.hasOnlyOneServer() && slices.ContainsFunc(d.replicas, meetsOnlyOnNATS) { // Without a connection, a crash looks like a loss.
 		d.record.lose(d.fleet, []*replica{r}, 0)
 	}
 	if !d.fixedSeeds {
@@ -259,6 +396,9 @@ func (d *day) stop(r *replica) {
 	}
 	d.note("%s begins to stop", r.name)
 	d.record.end(d.fleet, r, nextStopAfter)
+	if !d.gossip && !d.hasOnlyOneServer() && d.now < d.record.serversWellAt { // Its goodbye may not arrive.
+		d.record.lose(d.fleet, []*replica{r}, 0)
+	}
 	if !d.fixedSeeds {
 		r.afterStop = survey.TimedOut
 	}

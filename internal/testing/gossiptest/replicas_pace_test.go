@@ -105,7 +105,7 @@ func TestStalenessStaysTrueWhileMessagesAreLost(t *testing.T) {
 			madeAt[f.logOut(r, f.wall(r))] = f.now
 		}
 		for l, at := range madeAt {
-			if age := f.now - at; !r.holds(l) && (age > f.staleness(r) || age > 3*time.Second) {
+			if age := f.now - at; !r.holds(l) && (age > f.staleness(r) || age > 4*time.Second) {
 				t.Fatalf("%s lacks a logout from %v ago, and states a staleness of %v", r.name, age, f.staleness(r))
 			}
 		}

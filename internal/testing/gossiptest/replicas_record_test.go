@@ -31,6 +31,10 @@ type faultRecord struct {
 	// from refusesFrom on.
 	voidAt, refusesFrom time.Duration
 
+	serversWellAt time.Duration // when the replicas have got over the latest fault of a NATS server
+	tieAt         time.Duration // when half of the members were last lost, while a NATS server decided the tie
+	natsBackAt    time.Duration // when the replicas must serve again after an outage of their only transport
+
 	login   rescind.Millis // the time of issue of a good token
 	logouts []confirmedLogout
 
@@ -49,14 +53,15 @@ type faultRecord struct {
 
 // isHit reports whether a loss affects r.
 func (rec *faultRecord) isHit(f *fleet, r *replica) bool {
-	return f.walls[r.address] != nil || f.now < rec.backAt[r]
+	return f.walls[r.address] != nil || f.now < max(rec.backAt[r], rec.natsBackAt)
 }
 
 // survivors returns the number of members that would remain without the victims.
 func (rec *faultRecord) survivors(f *fleet, victims []*replica) (n int) {
 	for _, r := range f.replicas {
-		isMember := r.readyAt != 0 && f.now-r.readyAt >= memberAfter && r.stopBy == 0 && !rec.isHit(f, r)
-		if isMember && !slices.Contains(victims, r) {
+		isLost := f.walls[r.address] != nil || f.now < rec.backAt[r]
+		hasServed := isReady(r) && f.now-r.readyAt >= memberAfter && r.asOf != 0
+		if hasServed && r.stopBy == 0 && !isLost && !slices.Contains(victims, r) {
 			n++
 		}
 	}
@@ -67,14 +72,70 @@ func (rec *faultRecord) followsLoss(f *fleet, within time.Duration) bool {
 	return rec.lossAt != 0 && f.now-rec.lossAt < within
 }
 
+// hasOnlyOneServer reports whether a single NATS server is the only transport.
+func (f *fleet) hasOnlyOneServer() bool { return !f.gossip && len(f.servers) == 1 }
+
 // lose records that the victims are silenced or cut off for the duration d.
 func (rec *faultRecord) lose(f *fleet, victims []*replica, d time.Duration) {
-	if rec.followsLoss(f, nextLossAfter) || len(victims) >= rec.survivors(f, victims) {
+	survivors := rec.survivors(f, victims)
+	isTie := len(victims) == survivors && 2*survivors == len(f.replicas)
+	switch {
+	case rec.followsLoss(f, nextLossAfter):
+		rec.void(f)
+	case len(victims) < survivors, f.hasOnlyOneServer() && survivors > 0:
+	case isTie && !f.gossip && f.now >= rec.serversWellAt:
+		rec.tieAt = f.now
+	default:
 		rec.void(f)
 	}
 	rec.lossAt = f.now
 	for _, r := range victims {
-		rec.backAt[r] = max(rec.backAt[r], f.now+d+returnsWithin)
+		rec.hit(f, r, d)
+	}
+}
+
+// hit records that r need not serve for the duration d.
+func (rec *faultRecord) hit(f *fleet, r *replica, d time.Duration) {
+	rec.backAt[r] = max(rec.backAt[r], f.now+d+returnsWithin)
+}
+
+// loseAndUnlist records a loss whose victims the platform takes out of DNS at once. If DNS does not lag, even half of
+// the members then cost nothing.
+func (rec *faultRecord) loseAndUnlist(f *fleet, victims []*replica) {
+	isPrompt := f.gossip && !f.fixedSeeds && f.dnsLag == 0
+	isTie := 2*len(victims) == len(f.replicas) && rec.survivors(f, nil) == len(f.replicas)
+	if isPrompt && isTie && !rec.followsLoss(f, nextLossAfter) {
+		rec.lossAt = f.now
+		return
+	}
+	rec.lose(f, victims, 0)
+}
+
+// loseServers records that some NATS servers are down or cut off for the duration d. A fleet stops while its only
+// transport is down.
+func (rec *faultRecord) loseServers(f *fleet, d time.Duration) {
+	if f.gossip {
+		if slices.ContainsFunc(f.replicas, func(r *replica) bool { return r.mesh != f.replicas[0].mesh }) {
+			rec.void(f) // DNS has not led them to each other yet.
+		}
+		return
+	}
+	rec.serversWellAt = max(rec.serversWellAt, f.now+d+returnsWithin)
+	isUp := func(s *natsServer) bool { return f.now >= s.upAt && f.walls[s.address] == nil }
+	if !slices.ContainsFunc(f.servers, isUp) {
+		rec.natsBackAt = rec.serversWellAt
+	}
+
+	isTieOpen := rec.tieAt != 0 && f.now-rec.tieAt < nextLossAfter
+	if isTieOpen || len(f.walls) > 0 && !f.hasOnlyOneServer() && rec.followsLoss(f, forGood) {
+		rec.void(f)
+	}
+}
+
+// splitServers records that NATS has split, which can cut off any number of replicas.
+func (rec *faultRecord) splitServers(f *fleet, d time.Duration) {
+	if rec.loseServers(f, d); !f.gossip {
+		rec.void(f)
 	}
 }
 
@@ -116,7 +177,10 @@ func (rec *faultRecord) check(f *fleet) error {
 		rec.dropLostLogouts(f)
 	}
 	isPastLimit := f.hidesHoldersFromMost() || rec.voidAt != 0 && slices.ContainsFunc(f.replicas, f.isDroppedAlive)
-	rec.mayHaveSplit = len(f.walls) > 0 && (rec.mayHaveSplit || isPastLimit)
+	if !f.gossip {
+		isPastLimit = rec.hasSecondList(f)
+	}
+	rec.mayHaveSplit = f.isDivided() && (rec.mayHaveSplit || isPastLimit)
 	rec.excuseFrozenHolders(f)
 	for _, r := range f.replicas {
 		if r.readyAt == 0 || f.now < r.thawsAt {
@@ -131,7 +195,7 @@ func (rec *faultRecord) check(f *fleet) error {
 		if err := rec.checkLogouts(f, r); err != nil {
 			return err
 		}
-		if r.stopBy == 0 && f.rng.IntN(60) == 0 {
+		if r.stopBy == 0 && !hasWrongClock(r) && f.rng.IntN(60) == 0 {
 			f.logOut(r, f.wall(r))
 		}
 	}
@@ -149,6 +213,30 @@ func (rec *faultRecord) checkLogouts(f *fleet, r *replica) error {
 		}
 	}
 	return nil
+}
+
+// isDivided reports whether a fault separates any replicas.
+func (f *fleet) isDivided() bool {
+	isApart := func(r *replica) bool { return f.now < r.thawsAt || !f.meetOnNATS(r, f.replicas[0]) }
+	return len(f.walls) > 0 || !f.gossip && slices.ContainsFunc(f.replicas, isApart)
+}
+
+// hasSecondList reports whether a new replica has just started a list, because NATS has shown it none of the holders.
+// That is a stated limit.
+func (rec *faultRecord) hasSecondList(f *fleet) bool {
+	for _, r := range f.replicas {
+		hasJustStartedList := !r.hasCopied && r.announcedAt != 0 && f.now-r.announcedAt <= 2*checkEvery
+		isHiddenHolder := func(q *replica) bool {
+			return q != r && q.announcedAt != 0 && (f.now < q.thawsAt || !f.meetOnNATS(q, r))
+		}
+		if hasJustStartedList && slices.ContainsFunc(f.replicas, isHiddenHolder) {
+			f.note("%s has started a second list", r.name)
+			rec.void(f)
+			rec.hit(f, r, 0)
+			return true
+		}
+	}
+	return false
 }
 
 // hidesHoldersFromMost reports whether a wall separates all older replicas from a greater number of new ones. Those

@@ -12,7 +12,7 @@ import (
 func (s site) split() (minority, majority []*replica) {
 	s.t.Helper()
 	replicas := slices.Clone(s.running(5))
-	s.splitsNATS, replicas[0].natsServer, replicas[1].natsServer = true, 2, 2
+	s.splitNATS(replicas[:2]...)
 	s.wait(time.Second)
 	s.cutOff(forGood, replicas[:2]...)
 	s.wait(11 * time.Second)

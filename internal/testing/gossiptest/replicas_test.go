@@ -144,6 +144,7 @@ func newFleet(seed uint64) *fleet {
 	if f.largest = 8; seed%12 == 11 {
 		f.largest = 24 // Such a fleet sends heartbeats much more slowly.
 	}
+	f.setServers(1, false, false)
 	f.loss = []float64{0, 0.01, 0.05}[f.rng.IntN(3)]
 	return f
 }

@@ -34,12 +34,13 @@ type confirmedLogout struct {
 
 // verdict returns r's answer to a token that r has no record of.
 func (f *fleet) verdict(r *replica, issuedAt rescind.Millis) rescind.Verdict {
+	_, isClockOff := r.core.ClockOff(f.now)
 	switch {
-	case r.readyAt == 0, !r.covers(issuedAt) && r.core.InMemory().Decisions().AwaitsOlderList:
+	case r.readyAt == 0, isClockOff, !r.covers(issuedAt) && r.core.InMemory().Decisions().AwaitsOlderList:
 		return rescind.Unknown
 	case !r.covers(issuedAt):
 		return rescind.Predated
-	case f.reject && f.outOfTouch(r) > maxStaleness:
+	case r.reject && f.outOfTouch(r) > maxStaleness:
 		return rescind.Stale
 	}
 	return rescind.Valid
