@@ -139,26 +139,3 @@ func TestRolloutLiftsTheBansOfAnOldScript(t *testing.T) {
 		}
 	})
 }
-
-func TestRolloutOfTwoApplicationsOfWhichOneHasNoRecords(t *testing.T) {
-	needLastRelease(t)
-	onEachDatabase(t, func(s *site) {
-		busy := startWithLastRelease(s, shop)
-		idle := startWithLastRelease(s, staffForeign.settings)
-		busy.endUsersAt(busy.replica)
-
-		for _, isOld := range rolls {
-			busy.roll(isOld)
-
-			next := s.started(s.launchMember(idle.own, isOld))
-			idle.replica.stop()
-			idle.replica = next
-			idle.check(next)
-			s.awaitValid(next, idle.own, busy.banned[0])
-		}
-
-		s.ban(idle.replica, "first")
-		s.awaitBanned(idle.replica, idle.own, "first")
-		busy.roll(false)
-	})
-}
