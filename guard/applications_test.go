@@ -178,7 +178,7 @@ func (a application) isToldTheCures(t *testing.T) {
 		if _, err := g.CheckRefresh(t.Context(), d.refresh.Raw); a.secondSecret {
 			fmt.Fprintln(&told, err)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(10 * time.Second)
 	}
 	for cure := range strings.FieldsSeq(a.told) {
 		if !strings.Contains(told.String(), cure) {

@@ -131,7 +131,7 @@ func (g *Guard) withinLeeway(raw string) *token.Verified {
 	switch {
 	case errors.Is(err, jwt.ErrTokenExpired), errors.Is(err, jwt.ErrTokenNotValidYet):
 		return nil
-	case time.Since(times.ExpiresAt.Time) >= rescind.MaxLeeway:
+	case !time.Now().Before(g.verifier.Planner().LeewayEnd(t)):
 		g.mismatches.warn("refused an expired token that guard.Config.ParserOptions would accept, because its logout " +
 			"may be forgotten; use a leeway of at most one minute, and give tokens a longer life instead")
 		return nil

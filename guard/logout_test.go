@@ -72,6 +72,24 @@ func block(t *testing.T, node *rescindtest.Node, scope rescind.Scope, id string,
 	must(node.Revoke(t.Context(), r, rescind.AckLocal))
 }
 
+func TestATokenThatIsAMomentTooLongPassesUntilItsLogout(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		for name, c := range map[string]struct {
+			logOut  http.HandlerFunc
+			session any
+		}{
+			"token":      {logOut: g.Logout},
+			"session":    {logOut: g.Logout, session: "phone"},
+			"everywhere": {logOut: g.LogoutEverywhere, session: "laptop"},
+		} {
+			raw := mint(claims{"sub": name, "sid": c.session, "exp": in(lifetime + 5*time.Second)})
+			wantErr(t, errOf(g.Check(t.Context(), raw)), nil)
+			want(t, call(c.logOut, "/", raw), http.StatusOK, "")
+			wantErr(t, errOf(g.Check(t.Context(), raw)), token.ErrRevoked)
+		}
+	})
+}
+
 func TestLogoutOutlastsWhatRefusesItsToken(t *testing.T) {
 	for _, c := range []struct {
 		scope rescind.Scope

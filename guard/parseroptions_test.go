@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -148,6 +149,18 @@ func TestLeewayEndsBeforeTheSweep(t *testing.T) {
 		if n := strings.Count(log.String(), "guard.Config.ParserOptions"); n != 1 {
 			t.Errorf("the log names the options %d times: %s", n, log)
 		}
+	})
+}
+
+// The application's leeway and the slack for a token that is a moment too long share one minute.
+func TestLeewayOfALongTokenEndsAMinuteAfterTheLifetime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGuard(t, rescindtest.NewNode(time.Now), withOptions(jwt.WithLeeway(time.Minute)))
+		exact, long := mint(claims{"exp": in(lifetime)}), mint(claims{"exp": in(lifetime + 5*time.Second)})
+		time.Sleep(lifetime + time.Minute - time.Millisecond)
+		wantErr(t, errors.Join(parseErr(t, g, exact), parseErr(t, g, long)), nil)
+		time.Sleep(time.Millisecond)
+		wantErr(t, parseErr(t, g, long), jwt.ErrTokenExpired)
 	})
 }
 

@@ -63,9 +63,9 @@ func TestAttackExpiry(t *testing.T) {
 		"exponent":     exp(`1.8000036E9`),
 	})
 	refuseAll(t, v, ErrLifetime, map[string]string{
-		"year 9999":       exp(`253402300799`),
-		"a second longer": exp(`1802592001`),
-		"no iat":          signHS(hsHeader, `{"iss":"`+testIssuer+`","aud":"`+testAudience+`","exp":1802592001}`),
+		"year 9999":        exp(`253402300799`),
+		"beyond the slack": exp(`1802592006`),
+		"no iat":           signHS(hsHeader, `{"iss":"`+testIssuer+`","aud":"`+testAudience+`","exp":1802592001}`),
 	})
 	refuseAll(t, v, ErrExpired, map[string]string{
 		"just now":    exp(`1799999995`),

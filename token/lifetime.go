@@ -92,10 +92,37 @@ func (v *Verifier) checkLifetime(a *signedToken, r *verifyOptions, now rescind.M
 	case c.exp.Add(a.refreshWindow()) > v.horizon(a, now, r):
 		return refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
 			"the time from issue to exp, plus any refresh-window, must fit within tokens.max-lifetime")
-	case c.iat != 0 && c.exp != 0 && !r.toRevoke && lastUse(a, r, now) > c.iat.Add(v.node.LifetimeAt(c.iat)):
+	case c.iat == 0 || c.exp == 0 || r.toRevoke:
+	case lastUse(a, r, now) > c.iat.Add(v.node.LifetimeAt(c.iat)+v.slack(r)):
 		return errLongerThanFormerLifetime
 	}
 	return nil
+}
+
+// maxSlack is how much longer than the maximum lifetime a token with iat may live. An application that reads its clock
+// once for iat and again for exp sometimes issues a token that is a second too long.
+const maxSlack = 5 * time.Second
+
+// slack returns how far a token with iat may exceed a lifetime. Records outlast that lifetime by rescind.MaxLeeway, and
+// the slack takes only what the verifier's leeway leaves of that time. A logout allows the most, because another node
+// may have less leeway.
+func (v *Verifier) slack(r *verifyOptions) time.Duration {
+	if r.toRevoke {
+		return maxSlack
+	}
+	return min(maxSlack, rescind.MaxLeeway-v.config.Leeway)
+}
+
+// LeewayEnd returns the time from which no leeway may excuse the expiry of t, because its revocation may be forgotten.
+// That is rescind.MaxLeeway after exp, or after the end of the maximum lifetime if t exceeds that.
+func (pl Planner) LeewayEnd(t *Verified) time.Time {
+	expiry := t.Token.ExpiresAt
+	if t.hasIat {
+		issued := max(t.listedAt(), t.refreshedAt)
+		issued -= issued % 1000 // IssuedAtPrecision may have rounded it up.
+		expiry = min(expiry, issued.Add(min(pl.v.maxLifetime(), pl.v.node.LifetimeAt(issued))))
+	}
+	return expiry.Add(rescind.MaxLeeway).Time()
 }
 
 // lastUse returns the expiry of a, or now if a is being refreshed after its expiry. The rest of the refresh window does
@@ -137,10 +164,12 @@ func (v *Verifier) horizon(a *signedToken, now rescind.Millis, r *verifyOptions)
 	}
 
 	switch {
+	case r.toRevoke && iat == 0:
+		return now.Add(v.clusterLifetime())
 	case r.toRevoke:
-		return max(iat, now).Add(v.clusterLifetime())
+		return max(iat, now).Add(v.clusterLifetime() + v.slack(r))
 	case iat == 0:
 		return now.Add(lifetime)
 	}
-	return iat.Add(lifetime)
+	return iat.Add(lifetime + v.slack(r))
 }

@@ -38,6 +38,9 @@ func TestRaisingLifetimeRevivesNothing(t *testing.T) {
 	want := map[string]error{
 		mintFor("ada", 2*time.Hour): token.ErrLifetime,
 		mintFor("bob", time.Hour):   nil,
+
+		mintFor("bob", time.Hour+5*time.Second): nil,
+		mintFor("bob", time.Hour+6*time.Second): token.ErrLifetime,
 	}
 
 	// The lifetime is raised twice, and a mere restart follows.
@@ -46,6 +49,7 @@ func TestRaisingLifetimeRevivesNothing(t *testing.T) {
 		r.stop(t)
 		r = startWith(t, living(lifetime), environ...)
 		want[mintFor("bob", lifetime)] = nil
+		want[mintFor("bob", lifetime+5*time.Second)] = nil
 
 		follower := startWith(t, living(0), withKey, "RESCIND_CLUSTER_FOLLOW="+parent)
 		for raw, err := range want {
