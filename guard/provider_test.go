@@ -2,12 +2,15 @@ package guard_test
 
 import (
 	"bytes"
+	"crypto"
 	"crypto/ed25519"
 	"encoding/base64"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -27,15 +30,20 @@ func TestProvidersLongSessionIsReportedOnce(t *testing.T) {
 	keys := fmt.Sprintf(`{"keys":[{"kty":"OKP","crv":"Ed25519","x":%q}]}`, base64.RawURLEncoding.EncodeToString(public))
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, keys) }))
 	defer provider.Close()
+	file := filepath.Join(t.TempDir(), "keys.json")
+	wantErr(t, os.WriteFile(file, []byte(keys), 0o600), nil)
+	publicKeys := []crypto.PublicKey{public}
 
 	for name, c := range map[string]struct {
 		issuer   token.TrustedIssuer
 		loginAge time.Duration
 		reports  int
 	}{
-		"an older login":     {issuer: token.TrustedIssuer{JWKSURL: provider.URL}, loginAge: 2 * lifetime, reports: 1},
-		"a recent login":     {issuer: token.TrustedIssuer{JWKSURL: provider.URL}, loginAge: lifetime / 2},
-		"the API's own keys": {issuer: token.TrustedIssuer{JWKS: []byte(keys)}, loginAge: 2 * lifetime},
+		"an older login": {issuer: token.TrustedIssuer{JWKSURL: provider.URL}, loginAge: 2 * lifetime, reports: 1},
+		"a recent login": {issuer: token.TrustedIssuer{JWKSURL: provider.URL}, loginAge: lifetime / 2},
+		"a key set":      {issuer: token.TrustedIssuer{JWKS: []byte(keys)}, loginAge: 2 * lifetime, reports: 1},
+		"a file":         {issuer: token.TrustedIssuer{JWKSFile: file}, loginAge: 2 * lifetime, reports: 1},
+		"a key":          {issuer: token.TrustedIssuer{PublicKeys: publicKeys}, loginAge: 2 * lifetime, reports: 1},
 
 		"an ignored auth_time": {
 			issuer: token.TrustedIssuer{JWKSURL: provider.URL, IgnoreAuthTime: true}, loginAge: 2 * lifetime, reports: 1,
@@ -61,4 +69,14 @@ func TestProvidersLongSessionIsReportedOnce(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestALongSessionOfTheAPIsOwnSecretIsNotReported(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+		raw := mint(claims{"sub": "ada", "sid": "phone", "auth_time": in(-2 * token.DefaultMaxLifetime)})
+		wantErr(t, errOf(g.Check(t.Context(), raw)), nil)
+		if strings.Contains(log.String(), "longest session") {
+			t.Errorf("the log reports the session: %s", log)
+		}
+	})
 }

@@ -3,9 +3,12 @@ package token
 // noteLongSession warns once if a provider has issued a for a login that is older than the maximum token lifetime. The
 // provider knows nothing of a logout here, and keeps refreshing the session after that logout's record has expired.
 //
-// An issuer counts as a provider if its keys come from a URL. The tokens of package sessions are exempt.
+// A token counts as a provider's if a public key verifies it, wherever that key comes from. The tokens of the packages
+// sessions and issuer are exempt, because those ask Rescind at each refresh.
 func (v *Verifier) noteLongSession(a *signedToken, c *claims) {
-	isOfProvider := a.issuer.remote != nil && c.Login == 0 && a.isAccessToken()
+	_, hasSecret := a.key.Public.([]byte)
+	isOwn := hasSecret || c.Login != 0 || a.issuer.Keys != nil
+	isOfProvider := !isOwn && a.isAccessToken()
 	if !isOfProvider || c.AuthTime == 0 || c.issued <= c.AuthTime.Add(v.clusterLifetime()) {
 		return
 	}
