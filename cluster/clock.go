@@ -41,6 +41,23 @@ func (n *Node) ClocksAhead() time.Duration {
 	return min(ahead, rescind.MaxClockSkew)
 }
 
+// ClocksBehind implements nodeapi.Own. It is not for applications.
+func (n *Node) ClocksBehind() (behind time.Duration) {
+	v := n.state.latest()
+	if v == nil {
+		return 0
+	}
+	if registry := n.store.Registry; registry != nil {
+		behind = registry.ClocksBehind()
+	}
+	for _, m := range v.Members {
+		if !m.Left {
+			behind = max(behind, m.SkewError-m.Skew+n.state.clockStepSince(v))
+		}
+	}
+	return behind
+}
+
 // RecentPause reports whether this process has just woken after being frozen for more than half a second, and how long
 // ago that pause began and ended. A request that the process reads now may have waited since the pause began.
 func (n *Node) RecentPause() (began, ended time.Duration, ok bool) { return n.pauses.Recent() }

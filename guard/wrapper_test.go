@@ -15,6 +15,7 @@ import (
 	"rescind/cluster"
 	"rescind/guard"
 	"rescind/internal/logout"
+	"rescind/rescindtest"
 	"rescind/token"
 )
 
@@ -63,6 +64,47 @@ func TestLogoutThroughAWrapperOutlastsItsTokenOrFails(t *testing.T) {
 		if text := log.String(); strings.Count(text, "lacks optional") != 1 || !strings.Contains(text, " MaxLifetime ") {
 			t.Errorf("want one warning that names MaxLifetime:\n%s", text)
 		}
+	}
+}
+
+// withOwnRetention hides a method of its node by another signature.
+type withOwnRetention struct{ *rescindtest.Node }
+
+func (withOwnRetention) Retention() string { return "a week" }
+
+// forwardsExplain embeds only the interface, and has one further method of the node.
+type forwardsExplain struct{ guard.Node }
+
+func (forwardsExplain) Explain(rescind.Token) []rescind.Finding { return nil }
+
+func TestAWrapperMustNotHideAMethodOfItsNode(t *testing.T) {
+	node := rescindtest.NewNode(time.Now)
+	for method, wrapper := range map[string]guard.Node{
+		"Retention": withOwnRetention{Node: node},
+		"Holdings": struct {
+			*rescindtest.Node
+			Holdings int
+		}{Node: node},
+		"AssignRole": struct {
+			*rescindtest.Node
+			AssignRole bool
+		}{Node: node},
+		"MayHold": struct {
+			*rescindtest.Node
+			MayHold bool
+		}{Node: node},
+	} {
+		_, err := guard.New(t.Context(), wrapper, guard.Config{Secret: secret, Lifetime: lifetime})
+		wantText(t, err, "hides the method "+method+" of")
+		_, err = token.NewVerifier(t.Context(), token.VerifierConfig{Checker: wrapper})
+		wantText(t, err, "hides the method "+method+" of")
+	}
+
+	captureLog(t)
+	for _, wrapper := range []guard.Node{
+		struct{ *rescindtest.Node }{node}, struct{ guard.Node }{node}, forwardsExplain{Node: node},
+	} {
+		wantErr(t, errOf(newGuard(t, wrapper, guard.Config{}).Check(t.Context(), mint(nil))), nil)
 	}
 }
 

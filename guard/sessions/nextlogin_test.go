@@ -117,3 +117,38 @@ func TestPasswordChangeAllowsForAClockThatIsAhead(t *testing.T) {
 		a.wantNextLogin("ada")
 	})
 }
+
+// nodeAhead is a node that has a peer whose clock is behind.
+type nodeAhead struct {
+	*rescindtest.Node
+	by time.Duration
+}
+
+func (n nodeAhead) ClocksBehind() time.Duration { return n.by }
+
+func TestPasswordChangeWaitsForAClockThatIsBehind(t *testing.T) {
+	for behind, want := range map[time.Duration]time.Duration{
+		50 * time.Millisecond: 51 * time.Millisecond,
+		time.Second:           time.Second + time.Millisecond,
+		2 * time.Minute:       time.Second + time.Millisecond,
+	} {
+		inVirtualTime(t, func(t *testing.T) {
+			a := appOn(t, nodeAhead{Node: rescindtest.NewNode(time.Now), by: behind}, sessions.Config{})
+			ctx := a.contextOf(a.login("ada").AccessToken)
+
+			began := time.Now()
+			wantNil(t, a.guard.LogoutUser(ctx, "ada"))
+			if took := time.Since(began); took != want {
+				t.Errorf("beside a clock that is %v behind, the logout takes %v, want %v", behind, took, want)
+			}
+			for _, thiefBegan := range []time.Time{began, began.Add(-behind)} {
+				_, err := a.Login(t.Context(), "ada", sessions.Options{AuthenticatedAt: thiefBegan})
+				wantIs(t, err, token.ErrSuperseded)
+			}
+			if behind <= time.Second {
+				_, err := a.Login(t.Context(), "ada", sessions.Options{AuthenticatedAt: time.Now().Add(-behind)})
+				wantNil(t, err)
+			}
+		})
+	}
+}

@@ -51,6 +51,9 @@ const (
 	// restOfSecond is the longest wait after a cutoff that is not ahead. A cutoff is rounded up to a millisecond.
 	restOfSecond = time.Second + time.Millisecond
 
+	// maxSlowClockWait limits the wait for a clock that is behind, so that one wrong clock does not stall all logouts.
+	maxSlowClockWait = time.Second
+
 	// maxLoginWait is how far ahead the second after a logout's cutoff can begin. A later cutoff belongs to another
 	// decision, such as a newer suspension, and waiting would not let the user log in.
 	maxLoginWait = rescind.MaxClockSkew + 2*time.Second

@@ -202,6 +202,9 @@ func (n *Lone) FreeCapacity() int { return n.set.Free() }
 // ClocksAhead returns 0, because the node knows no other clock.
 func (*Lone) ClocksAhead() time.Duration { return 0 }
 
+// ClocksBehind returns 0, like ClocksAhead.
+func (*Lone) ClocksBehind() time.Duration { return 0 }
+
 // RecentPause reports no pause, because no other node can write during one.
 func (*Lone) RecentPause() (began, ended time.Duration, ok bool) { return 0, 0, false }
 

@@ -46,6 +46,9 @@ type Registry interface {
 	// ClocksAhead returns how far the clocks of the registered replicas are ahead of this node's.
 	ClocksAhead() time.Duration
 
+	// ClocksBehind returns how far those clocks are behind this node's.
+	ClocksBehind() time.Duration
+
 	// IsAlone reports whether no other registered replica runs. It may wait to see whether one renews its registration.
 	IsAlone(ctx context.Context) bool
 

@@ -2,6 +2,9 @@ package nodeapi
 
 import (
 	"context"
+	"fmt"
+	"runtime"
+	"strings"
 	"time"
 
 	"rescind"
@@ -53,6 +56,10 @@ type Own interface {
 	// KnowsTime reports whether this machine's wall clock can be trusted at present. It must not block.
 	KnowsTime() bool
 
+	// ClocksBehind returns how far the slowest clock that the node has measured may be behind this machine's, or 0. It
+	// must not block.
+	ClocksBehind() time.Duration
+
 	// RecentPause returns how long ago a freeze of the process began and ended.
 	RecentPause() (began, ended time.Duration, ok bool)
 
@@ -68,6 +75,35 @@ type Own interface {
 
 	// MaxStaleness returns the node's own limit, or 0 if the node does not know it.
 	MaxStaleness() time.Duration
+}
+
+// CheckWrapper returns an error if node embeds one of Rescind's nodes, but hides a method of [Own]. It would lose all
+// of them, and with them the bans by name and the rule of names.
+func CheckWrapper(node any) error {
+	// No application writes these methods, and a wrapper is unlikely to hide both.
+	_, assignsRoles := node.(interface{ AssignRole(string, recordfmt.Role) })
+	_, mayHold := node.(interface{ MayHold(string) func() bool })
+	if !assignsRoles && !mayHold {
+		return nil
+	}
+
+	if method := missingMethod(node); method != "" {
+		return fmt.Errorf("the wrapper %T hides the method %s of the node that it embeds; rename its own field or "+
+			"method of that name, or give that method the node's signature", node, method)
+	}
+	return nil
+}
+
+// missingMethod names a method of Own that node lacks, or returns "". It takes the name from a failed assertion,
+// because a look-up by reflection would keep the linker from dropping any program's unused methods.
+func missingMethod(node any) (name string) {
+	defer func() {
+		if failed, ok := recover().(*runtime.TypeAssertionError); ok {
+			_, name, _ = strings.CutLast(failed.Error(), " ")
+		}
+	}()
+	_ = node.(Own)
+	return ""
 }
 
 // Explainer is a node that returns the result of looking up each claim of a token.

@@ -57,6 +57,9 @@ func (StandIn) LifetimeAt(rescind.Millis) time.Duration { return rescind.MaxLife
 // Retention returns 0, so a token from before the lifetime was lowered cannot log out.
 func (StandIn) Retention() time.Duration { return 0 }
 
+// ClocksBehind knows no other clock.
+func (StandIn) ClocksBehind() time.Duration { return 0 }
+
 // RecentPause reports no pause, so a request is dated on arrival.
 func (StandIn) RecentPause() (began, ended time.Duration, ok bool) { return 0, 0, false }
 
