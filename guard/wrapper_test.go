@@ -85,13 +85,13 @@ func TestAWrapperMustNotHideAMethodOfItsNode(t *testing.T) {
 			*rescindtest.Node
 			Holdings int
 		}{Node: node},
-		"AssignRole": struct {
+		"HasStrictMode": struct {
 			*rescindtest.Node
-			AssignRole bool
+			HasStrictMode bool
 		}{Node: node},
-		"MayHold": struct {
+		"RecentPause": struct {
 			*rescindtest.Node
-			MayHold bool
+			RecentPause bool
 		}{Node: node},
 	} {
 		_, err := guard.New(t.Context(), wrapper, guard.Config{Secret: secret, Lifetime: lifetime})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/filter"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/rescindtest"
 	"rescind/token"
@@ -72,5 +73,12 @@ func TestATokenWithoutAUserIsNotSuspended(t *testing.T) {
 		if _, isSuspended := a.SuspendedUntil("app", subject); isSuspended != want {
 			t.Errorf("the subject %q is suspended: %t, want %t", subject, isSuspended, want)
 		}
+	}
+}
+
+// A filter.Set has some of the methods of Own, and an application's own checker may embed one.
+func TestACheckerOnASetIsNoWrapper(t *testing.T) {
+	if err := nodeapi.CheckWrapper(struct{ *filter.Set }{}); err != nil {
+		t.Error(err)
 	}
 }

@@ -80,10 +80,12 @@ type Own interface {
 // CheckWrapper returns an error if node embeds one of Rescind's nodes, but hides a method of [Own]. It would lose all
 // of them, and with them the bans by name and the rule of names.
 func CheckWrapper(node any) error {
-	// No application writes these methods, and a wrapper is unlikely to hide both.
-	_, assignsRoles := node.(interface{ AssignRole(string, recordfmt.Role) })
-	_, mayHold := node.(interface{ MayHold(string) func() bool })
-	if !assignsRoles && !mayHold {
+	// Only Rescind's nodes have these methods, and a wrapper is unlikely to hide both.
+	_, knowsModes := node.(interface{ HasStrictMode() bool })
+	_, knowsPauses := node.(interface {
+		RecentPause() (began, ended time.Duration, ok bool)
+	})
+	if !knowsModes && !knowsPauses {
 		return nil
 	}
 
