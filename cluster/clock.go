@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster/internal/store"
+	"rescind/internal/base/telemetry"
 	"rescind/internal/replica"
 	"rescind/internal/storage/durable"
 )
@@ -61,6 +63,13 @@ func (n *Node) ClocksBehind() (behind time.Duration) {
 // RecentPause reports whether this process has just woken after being frozen for more than half a second, and how long
 // ago that pause began and ended. A request that the process reads now may have waited since the pause began.
 func (n *Node) RecentPause() (began, ended time.Duration, ok bool) { return n.pauses.Recent() }
+
+// clockOffReason describes a view whose IsClockOff is true.
+func clockOffReason(v *view) Reason {
+	return store.Because(ReasonClockOff,
+		"this machine's clock is %v off from most of its peers' clocks, and the limit is %v; synchronise the clocks",
+		telemetry.FormatDuration(v.ClockBehind.Abs()), telemetry.FormatDuration(rescind.MaxClockSkew))
+}
 
 // wallAhead returns the wall clock minus the monotonic clock. The value changes only when the wall clock is adjusted.
 func (s *nodeState) wallAhead() time.Duration {

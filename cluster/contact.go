@@ -75,12 +75,15 @@ func (w *refusalWatch) reason(now time.Duration) []Reason {
 // observe logs when the refusals begin and end.
 func (w *refusalWatch) observe(now time.Duration) {
 	reasons := w.reason(now)
+	if v := w.state.latest(); v.IsClockOff {
+		reasons = []Reason{clockOffReason(v)}
+	}
 	isLasting := w.refusing.Lasted(now, reasons != nil) >= logRefusalAfter
 	switch {
 	case isLasting && !w.isLogged:
 		w.log.Warn(reasons[0].Text)
 	case !isLasting && w.isLogged && w.state.isServing():
-		w.log.Info("this node is in touch again, and answers checks")
+		w.log.Info("this node answers checks again")
 	}
 	w.isLogged = isLasting
 }

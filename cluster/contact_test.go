@@ -176,7 +176,7 @@ func TestTheLogSaysWhenChecksAreRefused(t *testing.T) {
 		r.setFaults(sqlmodel.Faults{})
 		time.Sleep(repairedWithin)
 		log.wantLines(t, 1, "out of touch", "refuses the connection")
-		log.wantLines(t, 1, "in touch again")
+		log.wantLines(t, 1, "answers checks again")
 	})
 }
 

@@ -17,6 +17,7 @@ func (f largeFleet) IsRegistered(origin uint64) bool { return f.registered[Origi
 
 func (largeFleet) IsLarge() bool                           { return true }
 func (largeFleet) ClockOff() (time.Duration, bool)         { return 0, false }
+func (largeFleet) ClockLead() (time.Duration, bool)        { return 0, false }
 func (largeFleet) Unacknowledged() (map[Origin]bool, bool) { return nil, false }
 
 // fleetMember is a replica of a large fleet that has loaded its list, and has not ticked yet.

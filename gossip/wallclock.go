@@ -6,6 +6,7 @@ import (
 
 	"rescind"
 	"rescind/gossip/internal/wire"
+	"rescind/internal/protocol/fleet"
 )
 
 // wallClock tracks this node's wall clock and compares it with the wall clocks of the peers. It reports the clock as
@@ -15,12 +16,23 @@ import (
 // timestamp after this node sent the first heartbeat, and before this node received the echo. The timestamp therefore
 // gives a lower and an upper bound for the skew (Cristian, "Probabilistic Clock Synchronization", 1989). A delayed
 // message makes the bounds wider, but never wrong.
+//
+// The majority of the clocks is right. Two replicas have no majority, so a tie needs a further rule. Each node
+// announces whether it has a reason of its own to suspect its clock. A node wins a tie if it has none, and all of its
+// opponents have one. At most one side can win, and otherwise both count as wrong.
 type wallClock struct {
 	peers *peerTable
 
 	// offset converts monotonic time to wall time: monotonic time plus offset is the time since the Unix epoch. It is
 	// updated at every reading of the wall clock.
 	offset time.Duration
+
+	// agreedOffset is the offset at the last time when most clocks agreed with this node's. It is valid only if
+	// hasAgreed is true.
+	agreedOffset time.Duration
+	hasAgreed    bool
+
+	isSuspect bool // See the method examine.
 }
 
 // skew is the wallClock's state for one peer. The fields least and most are the lower and the upper bound on how far
@@ -28,6 +40,7 @@ type wallClock struct {
 type skew struct {
 	least, most time.Duration
 	known       bool
+	isSuspect   bool // The peer suspected its own clock when it took the timestamp.
 }
 
 // estimate returns the middle of the bounds.
@@ -60,6 +73,47 @@ func (w *wallClock) observe(now time.Duration, wall rescind.Millis) (offset time
 	return offset
 }
 
+// suspectBeyond is the smallest error that makes a clock suspect. If two clocks disagree, one is at least this wrong.
+const suspectBeyond = rescind.MaxClockSkew / 2
+
+// examine decides whether this node suspects its clock. It does in three cases:
+//
+//   - The clock has jumped since most clocks last agreed with it.
+//   - The database's clock contradicts it.
+//   - No database can confirm it, and the node is new, so that a running node keeps serving.
+//
+// database is nil unless the node has one. isSynced is the result of Core.Synced.
+func (w *wallClock) examine(database fleet.Replica, isSynced bool) {
+	if isSynced && w.agreesWithMost() {
+		w.agreedOffset, w.hasAgreed = w.offset, true
+	}
+
+	hasJumped := w.hasAgreed && (w.offset-w.agreedOffset).Abs() > suspectBeyond
+	isUnconfirmed := !w.hasAgreed
+	if database != nil {
+		if lead, isKnown := database.ClockLead(); isKnown {
+			isUnconfirmed = lead.Abs() > suspectBeyond
+		}
+	}
+	w.isSuspect = hasJumped || isUnconfirmed
+}
+
+// agreesWithMost counts this node's own clock too. It includes the peers that are unreachable, so that a short fault
+// of the network does not clear a clock that has jumped.
+func (w *wallClock) agreesWithMost() bool {
+	margin := 1
+	for _, p := range w.peers.all() {
+		switch {
+		case p.hasLeft() || !p.skew.known:
+		case p.skew.tooLarge():
+			margin--
+		default:
+			margin++
+		}
+	}
+	return margin > 0
+}
+
 // at returns the wall clock time that corresponds to a reading of the monotonic clock.
 func (w *wallClock) at(now time.Duration) rescind.Millis {
 	return rescind.Millis((w.offset + now).Milliseconds())
@@ -70,17 +124,23 @@ func (w *wallClock) distance(now time.Duration, timestamp rescind.Millis) time.D
 	return (sinceEpoch(timestamp) - now - w.offset).Abs()
 }
 
-// measureSkew updates p's skew from a heartbeat that has just arrived from p with the given timestamp. That heartbeat
-// echoes one that this node sent at the time sentAt.
-func (w *wallClock) measureSkew(now time.Duration, p *peer, sentAt time.Duration, timestamp rescind.Millis) {
-	theirs := time.Duration(timestamp) * time.Millisecond
-	p.skew = skew{least: theirs - w.offset - now, most: theirs + time.Millisecond - w.offset - sentAt, known: true}
+// measureSkew updates p's skew from the heartbeat b, which has just arrived from p. That heartbeat echoes one that this
+// node sent at the time sentAt.
+func (w *wallClock) measureSkew(now time.Duration, p *peer, sentAt time.Duration, b *Heartbeat) {
+	theirs := time.Duration(b.Clock) * time.Millisecond
+	p.skew = skew{
+		least:     theirs - w.offset - now,
+		most:      theirs + time.Millisecond - w.offset - sentAt,
+		known:     true,
+		isSuspect: b.HasSuspectClock(),
+	}
 }
 
 // disagreement implements Core.ClockOff.
 func (w *wallClock) disagreement(now time.Duration) (behind time.Duration, off bool) {
 	var excessive []time.Duration
 	measured := 0
+	winsTie := !w.isSuspect
 	for _, p := range w.peers.all() {
 		if !p.alive(now) || !p.skew.known {
 			continue
@@ -88,9 +148,12 @@ func (w *wallClock) disagreement(now time.Duration) (behind time.Duration, off b
 		measured++
 		if p.skew.tooLarge() {
 			excessive = append(excessive, p.skew.estimate())
+			winsTie = winsTie && p.skew.isSuspect
 		}
 	}
-	if 2*len(excessive) <= measured {
+
+	agreeing := 1 + measured - len(excessive) // This node's own clock counts too.
+	if agreeing > len(excessive) || agreeing == len(excessive) && winsTie {
 		return 0, false
 	}
 	slices.Sort(excessive)
@@ -104,8 +167,8 @@ func (w *wallClock) isOff(now time.Duration) bool {
 }
 
 // ClockOff reports whether this node's wall clock is proven to differ by more than [rescind.MaxClockSkew] from the
-// clocks of most reachable members. The first result is the median of those differences. It is positive if this
-// node's clock is behind, and negative if this node's clock is ahead.
+// clocks of most reachable members, unless this node wins the tie that wallClock describes. The first result is the
+// median of those differences. It is positive if this node's clock is behind, and negative if it is ahead.
 //
 // A node that starts with such a clock does not become synchronized until the clock is corrected, because it would
 // expire the wrong records and misjudge the current time.

@@ -11,7 +11,7 @@ func TestWallClockIsOffOnlyIfAMajorityProvesIt(t *testing.T) {
 	c := withPeers(1, 2, 3)
 	w := c.wall
 	measure := func(o Origin, ahead, roundTrip time.Duration) {
-		w.measureSkew(machineTime, c.peers.get(o), machineTime-roundTrip, w.at(machineTime).Add(ahead))
+		w.measureSkew(machineTime, c.peers.get(o), machineTime-roundTrip, &Heartbeat{Clock: w.at(machineTime).Add(ahead)})
 	}
 	const far = 10 * rescind.MaxClockSkew
 	measure(1, 0, 0)

@@ -50,6 +50,10 @@ type Replica interface {
 	// ClockOff reports whether the registrations of a large fleet prove this node's clock wrong.
 	ClockOff() (behind time.Duration, isOff bool)
 
+	// ClockLead returns how far this node's clock is ahead of the database's. isKnown is false if the database's clock
+	// has not been read, or has jumped.
+	ClockLead() (lead time.Duration, isKnown bool)
+
 	// Unacknowledged returns the replicas whose acknowledgements should be requested now. The value for a replica is true
 	// if an earlier request has not helped. hasWaiters reports whether a stored write still waits, so that a later call
 	// may return more replicas.
