@@ -20,6 +20,9 @@ const (
 	readsAfterFailure = 1500 * time.Millisecond
 	readsAfterSilence = 10 * time.Second
 
+	// noticesStepWithin is how soon a replica notices that its own clock has stepped.
+	noticesStepWithin = 500 * time.Millisecond
+
 	// listedWithin is how soon the replicas that read the database see a change of the registrations.
 	listedWithin = 3500 * time.Millisecond
 )
@@ -31,6 +34,8 @@ const (
 //
 // Available: a replica serves if it can read the database. All replicas serve if they lose the database together, reach
 // each other, and every other registered replica has stopped cleanly or has a successor at its address.
+//
+// A replica whose clock is wrong must refuse checks, and the others must serve.
 type databaseOracle struct {
 	world *databaseWorld
 
@@ -62,6 +67,7 @@ type replicaRecord struct {
 	returnedAt  time.Duration // The replica was last unable to read while its registration may have expired.
 	blockedFrom time.Duration // The firewall has had a fault since this time.
 	owedUntil   time.Duration // The replica must serve until this time.
+	clockSetAt  time.Duration // The replica's wall clock last stepped at this time.
 	enforced    int           // The replica has refused this many of the confirmed logouts.
 }
 
@@ -126,6 +132,9 @@ func (o *databaseOracle) observeReplica(r *worldReplica, now time.Duration) {
 }
 
 func (o *databaseOracle) observeFirewall(r *worldReplica, now time.Duration) {
+	if nats := o.world.nats; nats != nil && nats.isDown {
+		o.openAt = max(o.openAt, now+repairedWithin)
+	}
 	if r.firewall == (firewall{}) {
 		r.blockedFrom = 0
 		return
@@ -178,7 +187,7 @@ func (o *databaseOracle) isKnownToHaveStopped(r *worldReplica) bool {
 
 func (o *databaseOracle) hasSuccessor(r *worldReplica) bool {
 	return slices.ContainsFunc(o.world.running(), func(s *worldReplica) bool {
-		return s.address == r.address && s.readyAt != 0
+		return r.address != "" && s.address == r.address && s.readyAt != 0
 	})
 }
 
@@ -186,22 +195,26 @@ func (o *databaseOracle) hasSuccessor(r *worldReplica) bool {
 func (o *databaseOracle) judge(r *worldReplica, confirmed []worldLogout) {
 	o.world.t.Helper()
 	sentAt := o.world.now()
-	isOwed := sentAt <= r.owedUntil
+	isClockWrong := r.clock.lead.Load() != 0
+	hasClockJustStepped := r.clockSetAt != 0 && sentAt < r.clockSetAt+noticesStepWithin
+	isOwed := sentAt <= r.owedUntil && !isClockWrong && !hasClockJustStepped
 	o.checks++
 	if isOwed && sentAt-r.readUntil > promisedLag {
 		o.owedInOutage++
 	}
-	if verdict := r.node.Check(tokenOf("good")); verdict != rescind.Valid {
+	switch verdict := r.node.Check(tokenOf("good")); {
+	case verdict != rescind.Valid && isOwed:
+		o.world.failf("not available: %s says %v of a good token: %v", r.name, verdict, r.node.Status().Reasons)
+	case verdict != rescind.Valid:
 		o.refused++
-		if isOwed {
-			o.world.failf("not available: %s says %v of a good token: %v", r.name, verdict, r.node.Status().Reasons)
-		}
+	case isClockWrong && !hasClockJustStepped:
+		o.world.failf("not safe: %s serves with a wrong clock", r.name)
 	}
 
 	for i := r.enforced; i < len(confirmed); i++ {
 		ended := confirmed[i]
 		age := o.world.now() - ended.at
-		switch verdict := r.node.Check(tokenOf(ended.id)); {
+		switch verdict := r.node.Check(ended.token); {
 		case verdict == rescind.Revoked && i == r.enforced:
 			r.enforced++
 		case verdict == rescind.Stale:
@@ -209,7 +222,7 @@ func (o *databaseOracle) judge(r *worldReplica, confirmed []worldLogout) {
 		case verdict == rescind.Valid && !o.mayMiss(r, ended):
 			o.longestPass = max(o.longestPass, age)
 			if age > promisedLag {
-				o.world.failf("not safe: %s accepts the token that was ended by %s, %v later", r.name, ended.id, age)
+				o.world.failf("not safe: %s accepts the token that was ended by %s, %v later", r.name, ended.token.ID, age)
 			}
 		}
 	}

@@ -34,7 +34,8 @@ func TestSimDatabase(t *testing.T) {
 	for seed := *firstDatabaseSeed; seed < *firstDatabaseSeed+*databaseSeeds; seed++ {
 		runInVirtualTime(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(uint64(seed), 0))
-			s := databaseScript{databaseWorld: newDatabaseWorld(t, 1+random.IntN(3)), random: random}
+			s := databaseScript{databaseWorld: newDatabaseWorld(t, 0), random: random}
+			s.begin()
 			s.play()
 
 			mu.Lock()
@@ -55,20 +56,39 @@ type databaseScript struct {
 
 func pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
 
+// begin starts a fleet that gossips, or that has only NATS. The latter may take over from replicas in memory.
+func (s databaseScript) begin() {
+	count := pick(s.random, 1, 2, 2, 3)
+	if s.random.IntN(3) == 0 {
+		s.useNATS()
+		if s.random.IntN(2) == 0 {
+			s.takeOver(pick(s.random, 0, 0, 100*time.Millisecond, time.Second), s.someStall())
+			count--
+		}
+	}
+	s.add(count)
+}
+
+func (s databaseScript) someStall() time.Duration {
+	return pick(s.random, 2*time.Second, 12*time.Second)
+}
+
 // play lets a few events precede an outage, and a few more fall into it.
 func (s databaseScript) play() {
 	s.latency = pick(s.random, 0, 0, 2*time.Millisecond, 20*time.Millisecond)
 	s.setOutage(sqlmodel.Faults{})
 	for range pick(s.random, 1, 1, 1, 2) {
 		for range s.random.IntN(4) {
-			pick(s.random, s.scaleUp, s.scaleDown, s.restart, s.restart, s.replace, s.disturb, s.disturb, s.fillPools)()
+			pick(s.random, s.scaleUp, s.scaleDown, s.restart, s.restart, s.replace, s.disturb, s.disturb, s.fillPools,
+				s.stepClock, s.stallStart, s.interruptNATS)()
 			s.pause()
 		}
 
 		s.lose()
 		for range pick(s.random, 0, 0, 1, 2) {
 			s.pause()
-			pick(s.random, s.scaleUp, s.scaleDown, s.hangAndStop, s.restart, s.disturb, s.regainAlone)()
+			pick(s.random, s.scaleUp, s.scaleDown, s.hangAndStop, s.restart, s.disturb, s.regainAlone,
+				s.interruptNATS)()
 		}
 		s.pass(promisedLag + 2*time.Second)
 		s.regain()
@@ -153,6 +173,38 @@ func (s databaseScript) disturb() {
 			s.repair(r)
 		}
 	})
+}
+
+// stepClock gives one replica a wrong clock for a while. Only peers that it reaches can reveal that.
+func (s databaseScript) stepClock() {
+	for _, r := range s.running() {
+		s.repair(r)
+		if !s.passUntil(r.node.Ready(), 20*time.Second) { // A start fails if the database is read-only.
+			s.kill(r)
+		}
+	}
+	s.pass(max(s.oracle.reachesAt-s.now(), time.Second))
+	if len(s.running()) < 2 {
+		return
+	}
+
+	wrong := pick(s.random, s.running()...)
+	s.setClock(wrong, pick(s.random, 2*time.Minute, -2*time.Minute, 24*time.Hour))
+	s.pass(pick(s.random, time.Second, 13*time.Second))
+	s.setClock(wrong, 0)
+	s.pass(time.Second)
+}
+
+func (s databaseScript) stallStart() {
+	r := s.start("")
+	s.pass(pick(s.random, 0, time.Millisecond, 100*time.Millisecond))
+	s.stall(r, s.someStall())
+}
+
+func (s databaseScript) interruptNATS() {
+	if s.nats != nil {
+		s.restartNATS(pick(s.random, worldStep, 2*time.Second, 13*time.Second))
+	}
 }
 
 // fillPools lets an autoscaler react to the load, with a replica that the others may not reach.

@@ -34,6 +34,7 @@ type databaseWorld struct {
 	database sqlmodel.Database
 	outage   sqlmodel.Faults // This fault of the database hits every replica.
 	latency  time.Duration   // Each statement takes this much longer.
+	nats     *worldNATS      // The pointer is nil if the replicas gossip. Otherwise NATS is their only transport.
 	replicas []*worldReplica // The slice includes the replicas that have ended.
 	oracle   databaseOracle
 	story    []string
@@ -45,7 +46,7 @@ type databaseWorld struct {
 }
 
 type worldLogout struct {
-	id     string
+	token  rescind.Token
 	author *worldReplica
 	at     time.Duration // The logout returned at this time.
 }
@@ -55,8 +56,9 @@ type worldReplica struct {
 	replicaRecord
 	name, address string
 
-	node *Node
-	link *sqlmodel.Client
+	node  *Node
+	link  *sqlmodel.Client
+	clock wrongClock
 
 	linkFault sqlmodel.Faults // This fault hits only this replica.
 	firewall  firewall
@@ -70,10 +72,16 @@ func newDatabaseWorld(t *testing.T, count int) *databaseWorld {
 	w := &databaseWorld{t: t, began: time.Now()}
 	w.oracle.world = w
 	t.Cleanup(w.close)
+	w.add(count)
+	return w
+}
+
+// add starts count replicas, each when the one before is ready.
+func (w *databaseWorld) add(count int) {
+	w.t.Helper()
 	for range count {
 		w.awaitReady(w.start(""))
 	}
-	return w
 }
 
 func (w *databaseWorld) now() time.Duration { return time.Since(w.began) }
@@ -93,12 +101,19 @@ func (w *databaseWorld) running() []*worldReplica {
 }
 
 // start starts a replica at the address, or at a new one if that is empty. It does not wait until the replica is ready.
-func (w *databaseWorld) start(address string) *worldReplica {
+func (w *databaseWorld) start(address string) *worldReplica { return w.startWithClock(address, 0) }
+
+func (w *databaseWorld) startWithClock(address string, lead time.Duration) *worldReplica {
 	r := &worldReplica{name: fmt.Sprint("n", len(w.replicas)), link: w.database.Connect(w.t)}
+	r.clock.set(lead)
 	r.link.DB.SetMaxOpenConns(worldPool)
 
 	// A real start waits for the stored key, and has no gossip until then. This one gets the key in any case.
 	cfg := Config{Name: r.name, SQL: r.link.DB, Gossip: &Gossip{Bind: cmp.Or(address, "127.0.0.1:0")}, Logger: quiet}
+	cfg.Now = r.clock.now
+	if w.nats != nil {
+		cfg.Gossip, cfg.NATS, cfg.Key = nil, &NATS{URL: w.nats.ClientURL()}, worldKey
+	}
 	cfg, err := cfg.WithStoredKey(w.t.Context())
 	if err != nil {
 		w.t.Fatal(err)
@@ -119,7 +134,7 @@ func (w *databaseWorld) start(address string) *worldReplica {
 // awaitReady returns as soon as the replica is ready.
 func (w *databaseWorld) awaitReady(r *worldReplica) *worldReplica {
 	w.t.Helper()
-	if !w.passUntil(r.node.Ready(), 10*time.Second) {
+	if !w.passUntil(r.node.Ready(), 20*time.Second) {
 		w.failf("%s is not ready: %v", r.name, r.node.Status().Reasons)
 	}
 	return r
@@ -131,16 +146,22 @@ func (w *databaseWorld) kill(r *worldReplica) {
 	w.oracle.noteEnd(r, false)
 	r.link.SetFaults(databaseDown)
 
-	g := virtualGossipOf(r.node)
+	cutOff(r.node, true)
+	if w.nats == nil {
+		w.dropMember(virtualGossipOf(r.node))
+	}
+	r.release()
+	w.background.Go(func() { _ = r.node.Close() }) // A node that reaches nothing may fail to hand over.
+}
+
+// dropMember frees the address of a killed member, whose peers give it up later.
+func (w *databaseWorld) dropMember(g *virtualGossip) {
 	var peers []*virtualGossip
 	withVirtualNet(func() {
-		g.isCut = true
 		peers = g.live()
 		clear(g.peers)
 		delete(virtualNet.gossip, g.address)
 	})
-	r.release()
-	w.background.Go(func() { _ = r.node.Close() }) // A node that reaches nothing may fail to hand over.
 	w.background.Go(func() {
 		time.Sleep(declaredDead)
 		withVirtualNet(func() {
@@ -212,9 +233,34 @@ func (w *databaseWorld) applyLink(r *worldReplica) {
 func (w *databaseWorld) setFirewall(r *worldReplica, f firewall) {
 	w.note("%s's gossip has the faults %+v", r.name, f)
 	r.firewall = f
-	g := virtualGossipOf(r.node)
-	withVirtualNet(func() { g.firewall = f })
+	withVirtualNet(func() { r.port().firewall = f })
 	w.oracle.observe()
+}
+
+// port returns the replica's only transport.
+func (r *worldReplica) port() *virtualPort {
+	if client, ok := r.node.network.nats.(*virtualNATS); ok {
+		return &client.virtualPort
+	}
+	return &virtualGossipOf(r.node).virtualPort
+}
+
+// setClock lets the replica's wall clock step. A lead of 0 corrects it.
+func (w *databaseWorld) setClock(r *worldReplica, lead time.Duration) {
+	w.note("%s's clock is %v ahead", r.name, lead)
+	r.clock.set(lead)
+	r.clockSetAt = w.now()
+}
+
+// stall freezes the replica for the time d. As it wakes, its timers fire before it receives another message.
+func (w *databaseWorld) stall(r *worldReplica, d time.Duration) {
+	w.t.Helper()
+	withVirtualNet(func() { r.port().isDeaf = true })
+	w.freeze(r)
+	w.pass(d)
+	w.repair(r)
+	w.pass(worldStep)
+	withVirtualNet(func() { r.port().isDeaf = false })
 }
 
 // freeze halts the replica's loop and its statements. Its messages wait, as in a socket's buffer.
@@ -301,17 +347,25 @@ func (w *databaseWorld) visit() {
 	}
 }
 
+// logOut logs out a new token. If the replica's clock is wrong, it logs out the token's user, because that record
+// depends on the clock.
 func (w *databaseWorld) logOut(r *worldReplica) {
-	id := fmt.Sprint(r.name, " at ", w.now())
+	token := tokenOf(fmt.Sprint(r.name, " at ", w.now()))
+	logout := logoutOf(token.ID)
+	if r.clock.lead.Load() != 0 {
+		token.Subject = token.ID
+		token.IssuedAt = token.IssuedAt.Add(-time.Second)
+		logout.Scope = rescind.ScopeSub
+	}
 	w.background.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		if _, err := r.node.Revoke(ctx, logoutOf(id), rescind.AckDefault); err != nil {
+		if _, err := r.node.Revoke(ctx, logout, rescind.AckDefault); err != nil {
 			return
 		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.confirmed = append(w.confirmed, worldLogout{id: id, author: r, at: w.now()})
+		w.confirmed = append(w.confirmed, worldLogout{token: token, author: r, at: w.now()})
 	})
 }
 

@@ -1,0 +1,77 @@
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// This file gives a databaseWorld NATS in place of gossip.
+
+var worldKey = bytes.Repeat([]byte("the key of a world "), 2)[:32]
+
+type worldNATS struct {
+	*virtualNATSServer
+	isDown bool
+}
+
+// useNATS must precede the first replica.
+func (w *databaseWorld) useNATS() {
+	w.note("NATS is the only transport")
+	w.nats = &worldNATS{virtualNATSServer: startVirtualNATS("127.0.0.1:0")}
+	w.t.Cleanup(func() { w.nats.Shutdown() })
+}
+
+// restartNATS stops the server for the time d. It returns with another ID.
+func (w *databaseWorld) restartNATS(d time.Duration) {
+	w.t.Helper()
+	w.note("NATS stops")
+	w.nats.Shutdown()
+	w.nats.isDown = true
+	w.oracle.observe()
+	w.pass(d)
+
+	w.note("NATS starts")
+	w.nats = &worldNATS{virtualNATSServer: startVirtualNATS(strings.TrimPrefix(w.nats.ClientURL(), "nats://"))}
+}
+
+// takeOver starts the world's first replica beside one in memory, whose list it must continue. The new replica stalls
+// for a while, soon after its start.
+func (w *databaseWorld) takeOver(stallsAfter, stall time.Duration) {
+	w.t.Helper()
+	w.note("a replica in memory holds a list")
+	old := openReplica(w.t, Config{Name: "old", NATS: &NATS{URL: w.nats.ClientURL()}, Key: worldKey})
+	history := makeHistory(w.t, old)
+
+	r := w.start("")
+	w.pass(stallsAfter)
+	w.stall(r, stall)
+	w.awaitReady(r)
+	history.check(w.t, r.node)
+	old.Close()
+	w.pass(repairedWithin)
+}
+
+func TestAStalledStartTakesTheListOver(t *testing.T) {
+	t.Parallel()
+	for _, after := range []time.Duration{0, time.Millisecond, 300 * time.Millisecond} {
+		runInVirtualTime(t, fmt.Sprint("after ", after), func(t *testing.T) {
+			w := newDatabaseWorld(t, 0)
+			w.useNATS()
+			w.takeOver(after, 12*time.Second)
+		})
+	}
+}
+
+func TestAStalledStartWithoutPeersBecomesReady(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		w := newDatabaseWorld(t, 0)
+		w.useNATS()
+		r := w.start("")
+		w.pass(time.Second)
+		w.stall(r, 12*time.Second)
+		w.awaitReady(r)
+	})
+}
