@@ -171,17 +171,31 @@ func TestARefusalSufficesOnlyOnTheOwnMachine(t *testing.T) {
 	}
 }
 
+// A check that began after a crash, or none at all, says nothing about UDP.
+func TestTheWatchsOwnDatagramDecidesWithoutAPathCheck(t *testing.T) {
+	t.Parallel()
+	m := &Memberlist{roster: newRoster()}
+	for _, path := range []*delivery.Path{nil, {Known: true}} {
+		peer := &member{}
+		peer.path.Store(path)
+		if !m.getsDatagrams(peer, true) || m.getsDatagrams(peer, false) {
+			t.Errorf("with the path %+v, the echo does not decide", path)
+		}
+	}
+}
+
 // Each case is a peer that answers a watch, and then closes the connection.
 func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		answer                  pathMessage
 		resets, keepsItsAddress bool
-		hangs                   bool
+		hangs, lacksUDP         bool
 		before, want            watchResult
 	}{
 		"a crash":                    {answer: pathMessage{Node: 2, Stays: true}, want: processEnded},
 		"a crash after a timeout":    {answer: pathMessage{Node: 2, Stays: true}, hangs: true, want: processEnded},
+		"a proxy that dies":          {answer: pathMessage{Node: 2, Stays: true}, lacksUDP: true},
 		"a firewall that resets":     {answer: pathMessage{Node: 2, Stays: true}, resets: true},
 		"a proxy's idle timeout":     {answer: pathMessage{Node: 2, Stays: true}, keepsItsAddress: true},
 		"a proxy that has restarted": {answer: pathMessage{Node: 2, Stays: true}, before: processEnded, resets: true},
@@ -198,6 +212,7 @@ func TestOnlyAnOrderlyCloseAndARefusalShowACrash(t *testing.T) {
 			defer listener.Close()
 			peer := &member{node: listed("peer", 2, 0)}
 			peer.peer.Node, peer.peer.Address = 2, listener.Addr().String()
+			peer.path.Store(&delivery.Path{TCPOut: true, UDPIn: !tc.lacksUDP})
 			m.roster.changeWatch(peer, func(w *watch) { w.shown = tc.before })
 			var watching sync.WaitGroup
 			watching.Go(func() { m.watch(t.Context(), peer) })
