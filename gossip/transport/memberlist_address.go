@@ -173,6 +173,13 @@ func candidates() ([]candidate, error) {
 // sharedRange is the range for carrier-grade NAT (RFC 6598). Some clouds assign pod addresses from it.
 var sharedRange = netip.MustParsePrefix("100.64.0.0/10")
 
+// reservedRanges are not routed on the internet, so some clouds assign pod addresses from them too.
+var reservedRanges = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/15"), netip.MustParsePrefix("240.0.0.0/4")}
+
+func (c candidate) isReserved() bool {
+	return slices.ContainsFunc(reservedRanges, func(p netip.Prefix) bool { return p.Contains(c.addr) })
+}
+
 // engineBridge matches the names that Docker, Podman, nerdctl, LXC, LXD, Incus and libvirt give to their bridges. Such
 // a bridge leads only to this host's guests, and often has the same address on every host. Being a bridge proves
 // nothing, because a host's real network may be on one too.
@@ -217,9 +224,15 @@ func usable(found []candidate, allow6 bool) []candidate {
 	return private
 }
 
+// privateAmong returns the private candidates. A reserved address counts only if the host has no other private network
+// over IPv4, because VPN clients give such an address to a tunnel that leads to no peer.
 func privateAmong(found []candidate, allow6 bool) (private []candidate) {
+	isUsual := func(c candidate) bool { return c.addr.IsPrivate() || sharedRange.Contains(c.addr) }
+	hasUsualNetwork := slices.ContainsFunc(found, func(c candidate) bool {
+		return isUsual(c) && c.addr.Is4() && !c.isOnEngineBridge()
+	})
 	for _, c := range found {
-		isPrivate := c.addr.IsPrivate() || sharedRange.Contains(c.addr)
+		isPrivate := isUsual(c) || c.isReserved() && !hasUsualNetwork
 		isInFamily := c.addr.Is4() || allow6 || onlyIPv6(found)
 		if isPrivate && isInFamily {
 			private = append(private, c)

@@ -49,6 +49,9 @@ var machines = []machine{
 	},
 	{name: "pod", has: []string{"eth0 10.244.1.7/24 default"}, want: both("10.244.1.7:7946")},
 	{name: "pod in the shared range", has: []string{"eth0 100.64.3.4/24 default"}, want: both("100.64.3.4:7946")},
+	{name: "pod in class E", has: []string{"eth0 240.10.3.4/24 default"}, want: both("240.10.3.4:7946")},
+	{name: "pod in the test range", has: []string{"eth0 198.19.3.4/24 default"}, want: both("198.19.3.4:7946")},
+	{name: "pod in class E with Docker", has: []string{docker, "eth0 240.1.3.4/24 default"}, want: both("240.1.3.4:7946")},
 	{
 		name: "pod with both families", has: []string{"eth0 10.244.1.7/24 fd00::7/64 default"},
 		want: both("10.244.1.7:7946"),
@@ -88,6 +91,10 @@ var machines = []machine{
 	{
 		name: "laptop with a full tunnel", has: []string{"wlan0 192.168.1.20/24", wireGuard + " default"},
 		want: both("10.8.0.2:7946"),
+	},
+	{
+		name: "laptop with a proxy's tunnel", has: []string{"wlan0 192.168.1.20/24", "utun0 198.18.0.1/30 default"},
+		want: both("192.168.1.20:7946"),
 	},
 	{name: "public with WireGuard", has: []string{public, wireGuard}, want: both("10.8.0.2:7946")},
 	{name: "public with WireGuard and Docker", has: []string{public, wireGuard, docker}, want: both("10.8.0.2:7946")},

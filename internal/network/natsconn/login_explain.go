@@ -38,8 +38,8 @@ func (l Login) Explain(err error) error {
 		return fmt.Errorf("the NATS server closed the connection before answering; %s, or max_connections is reached, "+
 			"or %s: %w", l.suspect(), expectsTLSFirst, err)
 	case isSilent(err):
-		return fmt.Errorf("the NATS server took the connection but does not answer; it is stalled, or %s: %w",
-			expectsTLSFirst, err)
+		return fmt.Errorf("the NATS server took the connection but does not answer; it is stalled, or %s, or %s: %w",
+			meshHoldsGreeting, expectsTLSFirst, err)
 	}
 	return err
 }
@@ -154,3 +154,7 @@ func Redact(text string) string {
 	}
 	return text
 }
+
+// meshHoldsGreeting describes a proxy that waits for the client's first bytes to detect the protocol. With NATS, the
+// server speaks first.
+const meshHoldsGreeting = "a mesh such as Linkerd holds its greeting back (mark the port, usually 4222, as opaque)"

@@ -93,6 +93,7 @@ func TestExplain(t *testing.T) {
 		"end":          {io.EOF, login, "max_connections", false},
 		"TLS first":    {io.EOF, Login{CAFile: "c"}, "handshake_first: auto", false},
 		"silence":      {&net.OpError{Op: "read", Err: os.ErrDeadlineExceeded}, login, "handshake_first: auto", false},
+		"a mesh":       {&net.OpError{Op: "read", Err: os.ErrDeadlineExceeded}, login, "4222, as opaque", false},
 		"another":      {nats.ErrTimeout, login, "timeout", false},
 	} {
 		err := c.login.Explain(c.err)

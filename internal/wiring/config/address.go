@@ -79,11 +79,30 @@ func advertised(s string) (string, error) {
 
 // gossipAddr completes a bare host with gossipPort.
 func gossipAddr(s string, listen bool, want string) (string, error) {
+	if lacksBrackets(s, isOwnAddress) {
+		return "", errBrackets
+	}
 	full := withDefaultPort(s, gossipPort)
 	if !address(full, listen) {
 		return "", errors.New(want)
 	}
 	return full, nil
+}
+
+var errBrackets = errors.New("an IPv6 address in brackets, such as [fd00::5]:" + gossipPort)
+
+// lacksBrackets reports whether s is an IPv6 address and a port, as $(POD_IP):7946 gives. That text can be a valid
+// address too, with the port as its last group. isOwn reports whether an address belongs to this host.
+func lacksBrackets(s string, isOwn func(netip.Addr) bool) bool {
+	before, port, _ := strings.CutLast(s, ":")
+	host, hostErr := netip.ParseAddr(before)
+	_, portErr := strconv.ParseUint(port, 10, 16)
+	if hostErr != nil || portErr != nil || !host.Is6() {
+		return false
+	}
+
+	whole, err := netip.ParseAddr(s)
+	return err != nil || !isOwn(whole) && (port == gossipPort || isOwn(host))
 }
 
 // withDefaultPort adds port to a bare host.
@@ -126,6 +145,9 @@ func seed(s string) (string, error) {
 	}
 	name, dns := strings.CutPrefix(s, "dns+")
 	full, err := gossipPeer(name)
+	if errors.Is(err, errBrackets) {
+		return "", err
+	}
 	if err != nil {
 		return "", errors.New("host:port, dns+name:port or dnssrv+name, as a list or comma-separated")
 	}
