@@ -6,7 +6,8 @@
 // must cost no service, so no good request may be refused. Each test logs what it has measured, after "measured:".
 //
 // The tests named TestMemory run examples/hello, and apply both rules to every answer. A scenario excuses only the
-// replicas that its fault cuts off. The file memory_test.go has single faults, and day_test.go has a day's events.
+// replicas that its fault cuts off. The file memory_test.go has single faults, and day_test.go has a day's events. The
+// file pair_test.go has the faults of two replicas and of NATS alone, and mesh_test.go those of sidecar proxies.
 //
 // The tests need root. With -faults short, only a sample runs. With -artifacts, the nodes' logs are kept.
 //

@@ -17,6 +17,7 @@ var (
 	previousAPI   = flag.String("outages.previous", "", "the program of site.API, as the last release builds it")
 	previousHello = flag.String("outages.previous-hello", "", "examples/hello, as the last release builds it")
 	helloOverride = flag.String("outages.hello", "", "a build of examples/hello to test instead of this tree")
+	apiOverride   = flag.String("outages.api", "", "a build of site.API to test instead of this tree")
 )
 
 func TestMain(m *testing.M) { launch.Main(m, 4) }
@@ -34,6 +35,7 @@ type mode struct {
 	database sqltest.Kind
 
 	isLight     bool // The replicas use sqlguard, which has no gossip.
+	hasOnlyNATS bool // The nodes have a NATS server without a cluster, and no gossip.
 	hasFollower bool // The last node follows the others.
 	hasDisks    bool // The nodes are servers, and named members.
 	hasStream   bool // The nodes are servers, and keep the list in JetStream.
@@ -54,6 +56,7 @@ var (
 
 	dnsSeed    = mode{name: "DNS", isHello: true}
 	fixedSeeds = mode{name: "fixed seeds", isHello: true, hasFixedSeeds: true}
+	natsAlone  = mode{name: "NATS alone", isHello: true, hasOnlyNATS: true}
 	busy       = mode{name: "busy", isHello: true, isBusy: true}
 )
 
@@ -66,7 +69,9 @@ type fleet struct {
 
 // newFleet starts the servers that the mode needs. It adds count nodes, and does not start them.
 func newFleet(t *testing.T, m mode, count int) *fleet {
-	config := site.Config{Program: site.API, Namespaces: true, Gossip: !m.isLight, Database: m.database}
+	config := site.Config{Program: site.API, Namespaces: true, Database: m.database}
+	config.Gossip = !m.isLight && !m.hasOnlyNATS
+	config.Program.Path = *apiOverride
 	if m.hasDisks || m.hasStream {
 		config.Program = site.Server
 	}
@@ -82,6 +87,8 @@ func newFleet(t *testing.T, m mode, count int) *fleet {
 		for _, n := range f.nodes {
 			makeLight(n)
 		}
+	case m.hasOnlyNATS:
+		f.Env = append(f.Env, f.AddNATS("# no cluster").Variable())
 	case m.hasFollower:
 		makeFollower(f.nodes[count-1], f.nodes[:count-1])
 	case m.hasFixedSeeds:

@@ -52,6 +52,7 @@ type application struct {
 	poolSize int
 
 	ticks             atomic.Int64
+	clockLead         atomic.Int64 // This is Settings.ClockLead, until /set-clock changes it.
 	hasStoppedWaiting atomic.Bool
 
 	mu   sync.Mutex // mu guards held.
@@ -75,7 +76,7 @@ func serve(settings string) (err error) {
 		}
 		defer closePool() // With pgxpool, this waits for every connection that the guard has not returned.
 	}
-	a.guard, err = open(ctx, s, guard.Config{
+	a.guard, err = a.open(ctx, s, guard.Config{
 		Secret: s.Secrets[0], OtherSecrets: s.Secrets[1:], Lifetime: s.Lifetime, DB: a.db,
 		Logger: slog.New(slog.NewTextHandler(a, nil)),
 	})
@@ -95,7 +96,7 @@ func serve(settings string) (err error) {
 	return errors.Join(server.Close(), a.guard.Close())
 }
 
-func open(ctx context.Context, s api.Settings, cfg guard.Config) (*guard.Guard, error) {
+func (a *application) open(ctx context.Context, s api.Settings, cfg guard.Config) (*guard.Guard, error) {
 	switch {
 	case s.IsLight:
 		return sqlguard.Open(ctx, cfg)
@@ -103,6 +104,7 @@ func open(ctx context.Context, s api.Settings, cfg guard.Config) (*guard.Guard, 
 		return auto.Open(ctx, cfg)
 	}
 
+	a.clockLead.Store(int64(s.ClockLead))
 	key, _ := keys.Decode(os.Getenv("RESCIND_CLUSTER_KEY")) // The node refuses an empty key.
 	node := &ownNode{config: cluster.Config{
 		Name:        os.Getenv("RESCIND_NODE_NAME"),
@@ -111,7 +113,7 @@ func open(ctx context.Context, s api.Settings, cfg guard.Config) (*guard.Guard, 
 		Gossip:      &cluster.Gossip{Bind: "127.0.0.1:0"},
 		MaxLifetime: cfg.Lifetime,
 		Logger:      cfg.Logger,
-		Now:         func() time.Time { return time.Now().Add(s.ClockLead) },
+		Now:         func() time.Time { return time.Now().Add(time.Duration(a.clockLead.Load())) },
 	}}
 	cfg.DB = nil
 	return guard.Open(ctx, node, cfg)
@@ -161,6 +163,14 @@ func (a *application) routes() http.Handler {
 	mux.HandleFunc("/status", func(w http.ResponseWriter, _ *http.Request) {
 		s := a.guard.Node().(interface{ Status() cluster.Status }).Status()
 		_ = json.NewEncoder(w).Encode(statusOf(s))
+	})
+	mux.HandleFunc("/set-clock", func(w http.ResponseWriter, r *http.Request) {
+		lead, err := time.ParseDuration(r.FormValue("lead"))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		a.clockLead.Store(int64(lead))
 	})
 	mux.HandleFunc("/exhaust-pool", a.exhaustPool)
 	mux.HandleFunc("/release-pool", a.releasePool)

@@ -1,0 +1,89 @@
+package outages
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"rescind/cmd/node/e2e/internal/site"
+	"rescind/internal/testing/sqltest"
+)
+
+// These tests play the faults of the smallest fleets: two replicas, or NATS as the only transport.
+
+// The machine that reboots runs NATS and the older replica.
+func TestMemoryRebootWithNATSAlone(t *testing.T) {
+	r := startReplicas(t, natsAlone, 2)
+	r.users.excuse(untilRepair, r.nodes...)
+	r.NATS[0].Kill()
+	r.kill(r.nodes[0])
+	r.wait(becomesMember)
+
+	r.NATS[0].Start()
+	r.nodes[0].Start()
+	r.users.excuse(2*maxRecovery, r.nodes...) // A replica listens for three seconds before it counts the others.
+	r.wait(faultLength())
+	r.judge()
+}
+
+func TestMemorySuccessorWithinASecond(t *testing.T) {
+	r := startReplicas(t, dnsSeed, 2)
+	r.users.allow202(maxLag)
+	r.lose(r.nodes[0])
+	r.DNS.Unlist(r.nodes[0].IP)
+	r.AddNode().Start()
+	r.wait(faultLength())
+	r.judge()
+}
+
+// The first replica with a database is frozen while it would listen for the replicas in memory.
+func TestStalledStartBesideReplicasOnNATS(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, mode{database: sqltest.Postgres, hasOnlyNATS: true}, 2)
+	for _, n := range f.nodes {
+		n.API.Driver = ""
+	}
+	u := f.start()
+
+	added := f.AddNode()
+	added.Filter("ip saddr " + f.NATS[0].IP + " " + site.Drop) // The replica hears nothing before it is frozen.
+	added.Start()
+	f.Await("the replica has read the database", func() bool { return added.Logged("loaded") != nil })
+	added.Freeze()
+	added.Filter()
+	f.Observe(12 * time.Second)
+	added.Thaw()
+
+	f.AwaitServing(added)
+	u.visit(added)
+	f.expectLogouts(f.expectService(u))
+}
+
+func TestClockStepsAtOneOfTwo(t *testing.T) {
+	site.NeedFaults(t)
+	t.Parallel()
+	f := &fleet{Site: site.New(t, site.Config{Program: site.API, Gossip: true, Database: sqltest.Postgres})}
+	f.Program.Path = *apiOverride
+	f.nodes = f.AddNodes(2)
+	for _, n := range f.nodes {
+		n.API.ClockLead = time.Millisecond // Only such a node can set its clock.
+	}
+	u := f.start()
+	f.Observe(becomesMember)
+
+	wrong := f.nodes[1]
+	setClock := func(lead string) {
+		wrong.Expect("the step", wrong.Send("POST /set-clock?lead="+lead, ""), http.StatusOK)
+	}
+	u.excuse(untilRepair, wrong)
+	setClock("2m")
+	f.AwaitStatus(u.good, http.StatusServiceUnavailable, wrong)
+	f.Observe(faultLength())
+	if wrong.Logged("clock", "off from most") == nil {
+		wrong.Failf("the log does not name the clock")
+	}
+
+	setClock("0s")
+	u.excuse(maxRecovery, wrong)
+	f.expectLogouts(f.expectService(u))
+}
