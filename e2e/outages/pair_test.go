@@ -29,14 +29,16 @@ func TestMemoryRebootWithNATSAlone(t *testing.T) {
 func TestMemorySuccessorWithinASecond(t *testing.T) {
 	r := startReplicas(t, dnsSeed, 2)
 	r.users.allow202(maxLag)
-	r.lose(r.nodes[0])
+	machine := r.AddMachine()
 	r.DNS.Unlist(r.nodes[0].IP)
-	r.AddNode().Start()
+	r.lose(r.nodes[0])
+	r.DNS.SetFaults(site.DNSFaults{OnlyServing: true})
+	r.AddNodeOn(machine).Start()
 	r.wait(faultLength())
 	r.judge()
 }
 
-// The first replica with a database is frozen while it would listen for the replicas in memory.
+// The machine of the first replica with a database is paused before a heartbeat of the replicas in memory has arrived.
 func TestStalledStartBesideReplicasOnNATS(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, mode{database: sqltest.Postgres, hasOnlyNATS: true}, 2)
@@ -46,13 +48,15 @@ func TestStalledStartBesideReplicasOnNATS(t *testing.T) {
 	u := f.start()
 
 	added := f.AddNode()
-	added.Filter("ip saddr " + f.NATS[0].IP + " " + site.Drop) // The replica hears nothing before it is frozen.
+	const toMessages = "@ih,0,32 0x4d534720 " // The payload begins with "MSG ".
+	added.Filter("ip saddr " + f.NATS[0].IP + " meta l4proto tcp " + toMessages + site.Drop)
 	added.Start()
-	f.Await("the replica has read the database", func() bool { return added.Logged("loaded") != nil })
+	added.Process().Await("the list is loaded", func() bool { return added.Logged("loaded") != nil })
 	added.Freeze()
-	added.Filter()
 	f.Observe(12 * time.Second)
 	added.Thaw()
+	f.Observe(time.Second)
+	added.Filter()
 
 	f.AwaitServing(added)
 	u.visit(added)
