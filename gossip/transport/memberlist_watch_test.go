@@ -97,6 +97,7 @@ func TestAnotherNodesAnswerSignalsAChangeOnlyIfThatNodeHasJoined(t *testing.T) {
 		roster: newRoster(), transport: successor.transport, paths: newPaths(successor.paths.ring),
 		changed: make(chan struct{}, 1),
 	}
+	m.present.Store(successor.present.Load())
 	m.roster.join(listedAt("predecessor", 3, successor.Addr()), time.Now())
 	predecessor := m.roster.find(3)
 
