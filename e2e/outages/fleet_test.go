@@ -34,8 +34,9 @@ type mode struct {
 	name     string
 	database sqltest.Kind
 
+	natsServers int // If this is not 0, the nodes have so many NATS servers, and no gossip.
+
 	isLight     bool // The replicas use sqlguard, which has no gossip.
-	hasOnlyNATS bool // The nodes have a NATS server without a cluster, and no gossip.
 	hasFollower bool // The last node follows the others.
 	hasDisks    bool // The nodes are servers, and named members.
 	hasStream   bool // The nodes are servers, and keep the list in JetStream.
@@ -54,10 +55,11 @@ var (
 	disks     = mode{name: "disks", hasDisks: true}
 	jetStream = mode{name: "JetStream", hasStream: true}
 
-	dnsSeed    = mode{name: "DNS", isHello: true}
-	fixedSeeds = mode{name: "fixed seeds", isHello: true, hasFixedSeeds: true}
-	natsAlone  = mode{name: "NATS alone", isHello: true, hasOnlyNATS: true}
-	busy       = mode{name: "busy", isHello: true, isBusy: true}
+	dnsSeed     = mode{name: "DNS", isHello: true}
+	fixedSeeds  = mode{name: "fixed seeds", isHello: true, hasFixedSeeds: true}
+	natsAlone   = mode{name: "NATS alone", isHello: true, natsServers: 1}
+	natsCluster = mode{name: "NATS cluster", isHello: true, natsServers: 3}
+	busy        = mode{name: "busy", isHello: true, isBusy: true}
 )
 
 // fleet is a site whose nodes keep their list in one mode.
@@ -70,7 +72,7 @@ type fleet struct {
 // newFleet starts the servers that the mode needs. It adds count nodes, and does not start them.
 func newFleet(t *testing.T, m mode, count int) *fleet {
 	config := site.Config{Program: site.API, Namespaces: true, Database: m.database}
-	config.Gossip = !m.isLight && !m.hasOnlyNATS
+	config.Gossip = !m.isLight && m.natsServers == 0
 	config.Program.Path = *apiOverride
 	if m.hasDisks || m.hasStream {
 		config.Program = site.Server
@@ -87,8 +89,14 @@ func newFleet(t *testing.T, m mode, count int) *fleet {
 		for _, n := range f.nodes {
 			makeLight(n)
 		}
-	case m.hasOnlyNATS:
+	case m.natsServers == 1:
 		f.Env = append(f.Env, f.AddNATS("# no cluster").Variable())
+	case m.natsServers > 1:
+		var urls []string
+		for range m.natsServers {
+			urls = append(urls, "nats://"+f.AddNATS().Addr())
+		}
+		f.Env = append(f.Env, "RESCIND_NATS_URL="+strings.Join(urls, ","))
 	case m.hasFollower:
 		makeFollower(f.nodes[count-1], f.nodes[:count-1])
 	case m.hasFixedSeeds:

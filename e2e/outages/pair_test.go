@@ -26,14 +26,33 @@ func TestMemoryRebootWithNATSAlone(t *testing.T) {
 	r.judge()
 }
 
+// Each replica chooses one of three servers at random, so most restarts end at another server than the survivor's.
+func TestMemoryRestartsOnANATSCluster(t *testing.T) {
+	site.OnlyLong(t)
+	t.Parallel()
+	f := newFleet(t, natsCluster, 2)
+	r := f.startByAge()
+	for round := range 4 {
+		older := f.nodes[round%2]
+		r.users.allow202(maxLag)
+		r.kill(older)
+		older.Start()
+		r.wait(betweenLosses + becomesMember)
+	}
+	r.judge()
+}
+
+// DNS never gives a shorter answer, which would show at once that no address has been cut off.
 func TestMemorySuccessorWithinASecond(t *testing.T) {
 	r := startReplicas(t, dnsSeed, 2)
-	r.users.allow202(maxLag)
 	machine := r.AddMachine()
-	r.DNS.Unlist(r.nodes[0].IP)
-	r.lose(r.nodes[0])
-	r.DNS.SetFaults(site.DNSFaults{OnlyServing: true})
+	r.users.allow202(maxLag)
+	r.users.leave(r.nodes[0])
+
 	r.AddNodeOn(machine).Start()
+	r.DNS.Unlist(r.nodes[0].IP)
+	r.nodes[0].Freeze()
+	r.lose(r.nodes[0])
 	r.wait(faultLength())
 	r.judge()
 }
@@ -41,7 +60,7 @@ func TestMemorySuccessorWithinASecond(t *testing.T) {
 // The machine of the first replica with a database is paused before a heartbeat of the replicas in memory has arrived.
 func TestStalledStartBesideReplicasOnNATS(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, mode{database: sqltest.Postgres, hasOnlyNATS: true}, 2)
+	f := newFleet(t, mode{database: sqltest.Postgres, natsServers: 1}, 2)
 	for _, n := range f.nodes {
 		n.API.Driver = ""
 	}
