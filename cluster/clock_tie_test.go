@@ -97,7 +97,7 @@ func TestANewReplicaWithAWrongClockDoesNotStopTheOnlyOne(t *testing.T) {
 		runInVirtualTime(t, fmt.Sprint("memory, ", lead), func(t *testing.T) {
 			healthy := openReplica(t, Config{Name: "healthy", Gossip: joining()})
 			wrong := startReplica(t, Config{Name: "wrong", Gossip: joining(healthy.GossipAddr()), Now: clock.now})
-			wantThroughout(t, 2*pastTheLimit, rescind.Valid, healthy)
+			wantOnlyWrongClocksRefused(t, healthy, wrong)
 			staysUnready(t, "clock", wrong)
 		})
 		runInVirtualTime(t, fmt.Sprint("disks, ", lead), func(t *testing.T) {
