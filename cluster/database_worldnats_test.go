@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind"
 )
 
 // This file gives a databaseWorld NATS in place of gossip.
@@ -37,12 +39,16 @@ func (w *databaseWorld) restartNATS(d time.Duration) {
 	w.nats = &worldNATS{virtualNATSServer: startVirtualNATS(strings.TrimPrefix(w.nats.ClientURL(), "nats://"))}
 }
 
+func (w *databaseWorld) openInMemory() *Node {
+	w.note("a replica in memory holds a list")
+	return openReplica(w.t, Config{Name: "old", NATS: &NATS{URL: w.nats.ClientURL()}, Key: worldKey})
+}
+
 // takeOver starts the world's first replica beside one in memory, whose list it must continue. The new replica stalls
 // for a while, soon after its start.
 func (w *databaseWorld) takeOver(stallsAfter, stall time.Duration) {
 	w.t.Helper()
-	w.note("a replica in memory holds a list")
-	old := openReplica(w.t, Config{Name: "old", NATS: &NATS{URL: w.nats.ClientURL()}, Key: worldKey})
+	old := w.openInMemory()
 	history := makeHistory(w.t, old)
 
 	r := w.start("")
@@ -63,6 +69,22 @@ func TestAStalledStartTakesTheListOver(t *testing.T) {
 			w.takeOver(after, 12*time.Second)
 		})
 	}
+}
+
+// The new replica takes the old one's heartbeats for replays, unless it asks for an echo.
+func TestAStartWithAWrongClockStartsNoSecondList(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		w := newDatabaseWorld(t, 0)
+		w.useNATS()
+		old := w.openInMemory()
+		history := makeHistory(t, old)
+
+		r := w.startWithClock("", 2*time.Minute)
+		wantThroughout(t, 2*pastTheLimit, rescind.Valid, old)
+		staysUnready(t, "clock", r.node)
+		w.setClock(r, 0)
+		history.check(t, r.node)
+	})
 }
 
 func TestAStalledStartWithoutPeersBecomesReady(t *testing.T) {

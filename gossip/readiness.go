@@ -148,3 +148,9 @@ func (c *Core) MarkFirstNode() {
 	c.readiness.markFirstNode()
 	c.commits.markComplete()
 }
+
+// mayStartList reports whether this node holds no list yet, and will start one unless it finds a peer.
+func (c *Core) mayStartList() bool {
+	isEmpty := c.cfg.Memory != nil || c.cfg.Store != nil && c.cfg.Store.New
+	return isEmpty && !c.Synced()
+}
