@@ -209,10 +209,12 @@ func (d *day) injectFault() {
 		d.scaleUp(1 + d.rng.IntN(2))
 	case 6:
 		d.replaceMachines(d.victims(len(d.replicas) / 2)...)
+	case 7:
+		d.stepClock(d.victims(1)[0])
 	case 8:
 		running := len(d.replicas)
 		if d.scaleUp(1); len(d.replicas) > running {
-			d.stall(d.replicas[running])
+			pick(d.fleet, d.stall, d.stall, d.stepClock)(d.replicas[running])
 		}
 	default:
 		d.injectLoss()
@@ -240,6 +242,13 @@ func (d *day) replaceMachines(victims ...*replica) {
 	for _, r := range victims {
 		d.vanish(r, 0)
 		d.after(d.upTo(time.Second), func() { d.succeed(r) })
+	}
+}
+
+// stepClock makes r's wall clock wrong for a while, unless another clock is wrong.
+func (d *day) stepClock(r *replica) {
+	if !slices.ContainsFunc(d.replicas, hasWrongClock) {
+		d.skewClock(r, pick(d.fleet, -2*time.Minute, 2*time.Minute), d.faultLength())
 	}
 }
 
