@@ -389,7 +389,7 @@ func (d *day) raise(w wall, length time.Duration, replicas ...*replica) *wall {
 func (d *day) crash(r *replica) {
 	d.record.end(d.fleet, r, nextLossAfter)
 	meetsOnlyOnNATS := func(q *replica) bool { return d.nats && (q.mesh != r.mesh || d.areApart(q, r)) && isReady(q) }
-	if !d.hasOnlyOneServer() && slices.ContainsFunc(d.replicas, meetsOnlyOnNATS) { // Without a connection, a crash looks like a loss.
+	if !d.hasOnlyOneServer() && slices.ContainsFunc(d.replicas, meetsOnlyOnNATS) { // The crash looks like a loss.
 		d.record.lose(d.fleet, []*replica{r}, 0)
 	}
 	if !d.fixedSeeds {

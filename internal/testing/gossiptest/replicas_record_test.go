@@ -88,6 +88,12 @@ func (rec *faultRecord) lose(f *fleet, victims []*replica, d time.Duration) {
 	default:
 		rec.void(f)
 	}
+
+	// If NATS loses the last members while replicas that they have given up return, both groups serve.
+	isLostEarlier := func(r *replica) bool { return !slices.Contains(victims, r) && f.now < rec.backAt[r] }
+	if !f.gossip && survivors == 0 && slices.ContainsFunc(f.replicas, isLostEarlier) {
+		rec.mayHaveSplit = true
+	}
 	rec.lossAt = f.now
 	for _, r := range victims {
 		rec.hit(f, r, d)
@@ -126,6 +132,12 @@ func (rec *faultRecord) loseServers(f *fleet, d time.Duration) {
 		rec.natsBackAt = rec.serversWellAt
 	}
 
+	for _, r := range f.replicas {
+		if r.stopBy != 0 && !f.hasOnlyOneServer() { // Its goodbye may not arrive.
+			rec.lose(f, []*replica{r}, 0)
+		}
+	}
+
 	isTieOpen := rec.tieAt != 0 && f.now-rec.tieAt < nextLossAfter
 	if isTieOpen || len(f.walls) > 0 && !f.hasOnlyOneServer() && rec.followsLoss(f, forGood) {
 		rec.void(f)
@@ -154,6 +166,9 @@ func (rec *faultRecord) void(f *fleet) {
 	rec.voidAt, rec.refusesFrom = f.now, f.now+staleAtEarliest
 	if rec.followsLoss(f, returnsWithin) { // The bound may not have got past that loss yet.
 		rec.refusesFrom = rec.lossAt + staleAtEarliest
+	}
+	if f.now < rec.natsBackAt {
+		rec.refusesFrom = f.now
 	}
 }
 
@@ -225,11 +240,20 @@ func (f *fleet) isDivided() bool {
 // That is a stated limit.
 func (rec *faultRecord) hasSecondList(f *fleet) bool {
 	for _, r := range f.replicas {
-		hasJustStartedList := !r.hasCopied && r.announcedAt != 0 && f.now-r.announcedAt <= 2*checkEvery
-		isHiddenHolder := func(q *replica) bool {
-			return q != r && q.announcedAt != 0 && (f.now < q.thawsAt || !f.meetOnNATS(q, r))
+		if r.announcedAt == 0 || f.now-r.announcedAt > 2*checkEvery {
+			continue
 		}
-		if hasJustStartedList && slices.ContainsFunc(f.replicas, isHiddenHolder) {
+		var hidden, shown int
+		for _, q := range f.replicas {
+			switch {
+			case q == r, q.announcedAt == 0:
+			case f.now < q.thawsAt, !f.meetOnNATS(q, r):
+				hidden++
+			default:
+				shown++
+			}
+		}
+		if isOwnList := !r.hasCopied || shown == 0; isOwnList && hidden > 0 {
 			f.note("%s has started a second list", r.name)
 			rec.void(f)
 			rec.hit(f, r, 0)
