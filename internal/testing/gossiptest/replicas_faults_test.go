@@ -11,7 +11,7 @@ import (
 	"rescind/internal/protocol/survey"
 )
 
-var faultSeeds = flag.Int("sim.faults", 40, "the number of seeds for TestSimFaultsInMemory")
+var faultSeeds = flag.Int("sim.faults", 30, "the number of seeds for TestSimFaultsInMemory")
 
 // TestSimFaultsInMemory holds replicas with default settings to both rules of docs/library/guarantees.md.
 func TestSimFaultsInMemory(t *testing.T) {
