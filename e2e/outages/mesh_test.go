@@ -118,8 +118,9 @@ func TestMemoryFirstRolloutInAMesh(t *testing.T) {
 	newSidecar(added, f.nodes)
 	before := f.NewToken()
 
+	added.Start()
 	began := time.Now()
-	f.Run(added)
+	f.AwaitServing(added)
 	t.Logf("measured: %s: the first new pod served after %.1f s", t.Name(), time.Since(began).Seconds())
 	added.Expect("a token from before the rollout", added.Check(before), http.StatusOK)
 }

@@ -34,8 +34,8 @@ func TestMemoryRestartsOnANATSCluster(t *testing.T) {
 	r := f.startByAge()
 	for round := range 4 {
 		older := f.nodes[round%2]
-		r.users.allow202(maxLag)
 		r.kill(older)
+		r.users.allow202(maxLag) // The crashed process may be behind a split, until the others have settled that.
 		older.Start()
 		r.wait(betweenLosses + becomesMember)
 	}
