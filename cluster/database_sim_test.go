@@ -62,12 +62,14 @@ func (s databaseScript) begin() {
 	if s.random.IntN(3) == 0 {
 		s.useNATS()
 		if s.random.IntN(2) == 0 {
-			s.takeOver(pick(s.random, 0, 0, 100*time.Millisecond, time.Second), s.someStall())
+			s.takeOver(s.soon(), s.someStall())
 			count--
 		}
 	}
 	s.add(count)
 }
+
+func (s databaseScript) soon() time.Duration { return pick(s.random, 0, time.Millisecond, worldStep) }
 
 func (s databaseScript) someStall() time.Duration {
 	return pick(s.random, 2*time.Second, 12*time.Second)
@@ -195,11 +197,7 @@ func (s databaseScript) stepClock() {
 	s.pass(time.Second)
 }
 
-func (s databaseScript) stallStart() {
-	r := s.start("")
-	s.pass(pick(s.random, 0, time.Millisecond, 100*time.Millisecond))
-	s.stall(r, s.someStall())
-}
+func (s databaseScript) stallStart() { s.startAndStall(s.soon(), s.someStall()) }
 
 func (s databaseScript) interruptNATS() {
 	if s.nats != nil {

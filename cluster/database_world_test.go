@@ -252,15 +252,19 @@ func (w *databaseWorld) setClock(r *worldReplica, lead time.Duration) {
 	r.clockSetAt = w.now()
 }
 
-// stall freezes the replica for the time d. As it wakes, its timers fire before it receives another message.
-func (w *databaseWorld) stall(r *worldReplica, d time.Duration) {
+// startAndStall starts a replica, which freezes for the time d before any message has reached it. As it wakes, its
+// timers fire before the next message arrives.
+func (w *databaseWorld) startAndStall(after, d time.Duration) *worldReplica {
 	w.t.Helper()
+	r := w.start("")
 	withVirtualNet(func() { r.port().isDeaf = true })
+	w.pass(after)
 	w.freeze(r)
 	w.pass(d)
 	w.repair(r)
-	w.pass(worldStep)
+	w.pass(3 * worldStep)
 	withVirtualNet(func() { r.port().isDeaf = false })
+	return r
 }
 
 // freeze halts the replica's loop and its statements. Its messages wait, as in a socket's buffer.

@@ -51,10 +51,7 @@ func (w *databaseWorld) takeOver(stallsAfter, stall time.Duration) {
 	old := w.openInMemory()
 	history := makeHistory(w.t, old)
 
-	r := w.start("")
-	w.pass(stallsAfter)
-	w.stall(r, stall)
-	w.awaitReady(r)
+	r := w.awaitReady(w.startAndStall(stallsAfter, stall))
 	history.check(w.t, r.node)
 	old.Close()
 	w.pass(repairedWithin)
@@ -62,7 +59,7 @@ func (w *databaseWorld) takeOver(stallsAfter, stall time.Duration) {
 
 func TestAStalledStartTakesTheListOver(t *testing.T) {
 	t.Parallel()
-	for _, after := range []time.Duration{0, time.Millisecond, 300 * time.Millisecond} {
+	for _, after := range []time.Duration{0, time.Millisecond, worldStep} {
 		runInVirtualTime(t, fmt.Sprint("after ", after), func(t *testing.T) {
 			w := newDatabaseWorld(t, 0)
 			w.useNATS()
@@ -91,9 +88,6 @@ func TestAStalledStartWithoutPeersBecomesReady(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		w := newDatabaseWorld(t, 0)
 		w.useNATS()
-		r := w.start("")
-		w.pass(time.Second)
-		w.stall(r, 12*time.Second)
-		w.awaitReady(r)
+		w.awaitReady(w.startAndStall(time.Second, 12*time.Second))
 	})
 }
