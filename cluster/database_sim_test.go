@@ -62,14 +62,12 @@ func (s databaseScript) begin() {
 	if s.random.IntN(3) == 0 {
 		s.useNATS()
 		if s.random.IntN(2) == 0 {
-			s.takeOver(s.soon(), s.someStall())
+			s.takeOver(pick(s.random, false, true), s.someStall())
 			count--
 		}
 	}
 	s.add(count)
 }
-
-func (s databaseScript) soon() time.Duration { return pick(s.random, 0, time.Millisecond, worldStep) }
 
 func (s databaseScript) someStall() time.Duration {
 	return pick(s.random, 2*time.Second, 12*time.Second)
@@ -197,7 +195,7 @@ func (s databaseScript) stepClock() {
 	s.pass(time.Second)
 }
 
-func (s databaseScript) stallStart() { s.startAndStall(s.soon(), s.someStall()) }
+func (s databaseScript) stallStart() { s.startAndStall(pick(s.random, false, true), s.someStall()) }
 
 func (s databaseScript) interruptNATS() {
 	if s.nats != nil {

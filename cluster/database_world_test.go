@@ -253,13 +253,18 @@ func (w *databaseWorld) setClock(r *worldReplica, lead time.Duration) {
 }
 
 // startAndStall starts a replica, which freezes for the time d before any message has reached it. As it wakes, its
-// timers fire before the next message arrives.
-func (w *databaseWorld) startAndStall(after, d time.Duration) *worldReplica {
+// timers fire before the next message arrives. It freezes at once, or when it has loaded its store.
+func (w *databaseWorld) startAndStall(hasLoaded bool, d time.Duration) *worldReplica {
 	w.t.Helper()
 	r := w.start("")
 	withVirtualNet(func() { r.port().isDeaf = true })
-	w.pass(after)
+	for end := w.now() + repairedWithin; hasLoaded && r.node.state.latest() == nil && w.now() < end; {
+		w.pass(worldStep)
+	}
 	w.freeze(r)
+	if hasLoaded {
+		r.link.SetFaults(w.outage) // No statement is under way, so the database answers as soon as the replica wakes.
+	}
 	w.pass(d)
 	w.repair(r)
 	w.pass(3 * worldStep)

@@ -45,13 +45,13 @@ func (w *databaseWorld) openInMemory() *Node {
 }
 
 // takeOver starts the world's first replica beside one in memory, whose list it must continue. The new replica stalls
-// for a while, soon after its start.
-func (w *databaseWorld) takeOver(stallsAfter, stall time.Duration) {
+// for a while, as in startAndStall.
+func (w *databaseWorld) takeOver(hasLoaded bool, stall time.Duration) {
 	w.t.Helper()
 	old := w.openInMemory()
 	history := makeHistory(w.t, old)
 
-	r := w.awaitReady(w.startAndStall(stallsAfter, stall))
+	r := w.awaitReady(w.startAndStall(hasLoaded, stall))
 	history.check(w.t, r.node)
 	old.Close()
 	w.pass(repairedWithin)
@@ -59,11 +59,11 @@ func (w *databaseWorld) takeOver(stallsAfter, stall time.Duration) {
 
 func TestAStalledStartTakesTheListOver(t *testing.T) {
 	t.Parallel()
-	for _, after := range []time.Duration{0, time.Millisecond, worldStep} {
-		runInVirtualTime(t, fmt.Sprint("after ", after), func(t *testing.T) {
+	for _, hasLoaded := range []bool{false, true} {
+		runInVirtualTime(t, fmt.Sprint("loaded: ", hasLoaded), func(t *testing.T) {
 			w := newDatabaseWorld(t, 0)
 			w.useNATS()
-			w.takeOver(after, 12*time.Second)
+			w.takeOver(hasLoaded, 12*time.Second)
 		})
 	}
 }
@@ -88,6 +88,6 @@ func TestAStalledStartWithoutPeersBecomesReady(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		w := newDatabaseWorld(t, 0)
 		w.useNATS()
-		w.awaitReady(w.startAndStall(time.Second, 12*time.Second))
+		w.awaitReady(w.startAndStall(true, 12*time.Second))
 	})
 }
