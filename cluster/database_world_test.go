@@ -267,7 +267,7 @@ func (w *databaseWorld) startAndStall(hasLoaded bool, d time.Duration) *worldRep
 	}
 	w.pass(d)
 	w.repair(r)
-	w.pass(3 * worldStep)
+	w.pass(2 * time.Second) // TCP resends the lost packets after a pause.
 	withVirtualNet(func() { r.port().isDeaf = false })
 	return r
 }

@@ -135,7 +135,7 @@ func (c *virtualNATS) Survey(ctx context.Context) (err error) {
 
 	virtualNet.Lock()
 	defer virtualNet.Unlock()
-	if c.server == nil || c.isCut || c.connectedAt != since {
+	if c.server == nil || c.isCut || c.isDeaf || c.connectedAt != since {
 		return errors.New("there is no working connection to a NATS server")
 	}
 	return nil
