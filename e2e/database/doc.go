@@ -7,6 +7,9 @@
 //
 //	go test -C e2e ./database -v -timeout 1h -run DatabaseFaults -faults long -faults.seed 7 -faults.for 10m
 //
+// TestDatabaseFaultsGuest compares applications with and without a guard, whose pools a migration tool shares, while
+// the database freezes, restarts and fails over. With -faults long, the freeze lasts 100 s.
+//
 // The tests in machines_test.go check that gossip finds its way on rented machines, and after restarts that overlap.
 //
 // A seed fixes the faults, but not their timing. A replica states its own staleness with each answer, and measures a

@@ -3,11 +3,13 @@ package sqlstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
@@ -126,37 +128,90 @@ func TestLogNamesASaturatedPool(t *testing.T) {
 	})
 }
 
-func TestReplicaKeepsOneConnectionOfAFullPool(t *testing.T) {
+func TestReplicaNeedsNoConnectionOfAFullPool(t *testing.T) {
 	eachDriver(t, func(t *testing.T, d *sqltest.Database, driver driverCase) {
 		db := driver.open(t, d.DSN(), 2)
 		r := must(tryOpen(t, db))(t)
 		r.revoke(t, "first")
-		defer must(db.Conn(t.Context()))(t).Close()
-		second := make(chan error, 1)
-		go func() {
-			conn, err := db.Conn(t.Context())
-			if err == nil {
-				err = conn.Close()
-			}
-			second <- err
-		}()
-
-		author := open(t, d)
-		for _, id := range []string{"a", "b", "c", "d", "e", "f"} { // Each takes 400 ms, so they outlast an exchange.
-			author.revoke(t, id)
-			r.eventuallyFinds(t, id, rescind.Revoked)
+		for range 2 {
+			defer must(db.Conn(fixtures.PatientContext(t)))(t).Close()
 		}
-		r.revoke(t, "own")
-		if len(second) > 0 {
-			t.Error("the application has got the replica's connection")
-		}
-
-		r.Close()
-		fixtures.Eventually(t, "the application gets that connection", func() bool { return len(second) > 0 })
-		if err := <-second; err != nil {
-			t.Error(err)
-		}
+		r.wantToWorkBeside(t, open(t, d))
 	})
+}
+
+// wantToWorkBeside fails the test unless r reads the logouts of author, and stores its own.
+func (r replica) wantToWorkBeside(t *testing.T, author replica) {
+	t.Helper()
+	for _, id := range []string{"a", "b", "c"} { // Each takes 400 ms, so they outlast an exchange.
+		author.revoke(t, id)
+		r.eventuallyFinds(t, id, rescind.Revoked)
+	}
+	r.revoke(t, "own")
+}
+
+// Only the hooks know the password, and the role that may use the tables.
+func TestExtraConnectionHasTheHooksOfItsPgxpool(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	author := open(t, d)
+	login := "login_" + d.Name
+	admin(t, d, fmt.Sprintf("CREATE ROLE %s LOGIN NOINHERIT PASSWORD 'rotated' IN ROLE %s", login, sqltest.User))
+
+	cfg := must(pgxpool.ParseConfig(d.DSN()))(t)
+	cfg.MaxConns = 2
+	cfg.ConnConfig.User = login
+	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
+		c.Password = "rotated"
+		return nil
+	}
+	cfg.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, "SET app.role = "+sqltest.User)
+		return err
+	}
+	cfg.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
+		_, err := conn.Exec(ctx, "SELECT set_config('role', current_setting('app.role'), false)")
+		return true, err
+	}
+	native := must(pgxpool.NewWithConfig(t.Context(), cfg))(t)
+	t.Cleanup(native.Close)
+
+	r := must(tryOpen(t, closing(t, stdlib.OpenDBFromPool(native))))(t)
+	for range 2 {
+		defer must(native.Acquire(fixtures.PatientContext(t)))(t).Release()
+	}
+	r.wantToWorkBeside(t, author)
+}
+
+func TestExtraConnectionOfPgxpoolNew2(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	native := must(pgxpool.New2(t.Context(), d.DSN(), pgxpool.Options{MaxConns: 2}))(t)
+	t.Cleanup(native.Close)
+
+	r := must(tryOpen(t, closing(t, stdlib.OpenDBFromPool(native))))(t)
+	for range 2 {
+		defer must(native.Acquire(fixtures.PatientContext(t)))(t).Release()
+	}
+	r.wantToWorkBeside(t, open(t, d))
+}
+
+// The server allows the role no more connections than its pool has, and a migration tool holds one of the two.
+func TestReplicaTakesTurnsIfTheServerRefusesAnExtraConnection(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	author := open(t, d)
+	login := "login_" + d.Name
+	admin(t, d, fmt.Sprintf("CREATE ROLE %s LOGIN CONNECTION LIMIT 2 PASSWORD '%s' IN ROLE %s",
+		login, sqltest.Password, sqltest.User))
+	db := openByName("pgx")(t, strings.Replace(d.DSN(), sqltest.User+":", login+":", 1), 2)
+	fillPool(t, db, 2, "SELECT 1")
+
+	r := must(tryOpen(t, db))(t)
+	defer must(db.Conn(fixtures.PatientContext(t)))(t).Close()
+	must(db.ExecContext(fixtures.PatientContext(t), "SELECT 1"))(t)
+	r.wantToWorkBeside(t, author)
+	must(db.ExecContext(fixtures.PatientContext(t), "SELECT 1"))(t)
 }
 
 func TestLogSaysThatThePoolWasClosedFirst(t *testing.T) {

@@ -19,6 +19,8 @@ type primary struct {
 	driver.Connector
 	dials  atomic.Int64
 	former atomic.Int64 // The connections up to this number lead to a former primary.
+	open   atomic.Int64
+	limit  int64 // Unless this is 0, the server refuses more open connections than this.
 
 	// answerAsFormer and answer are how the two kinds of connection answer a statement.
 	answerAsFormer, answer func(context.Context) error
@@ -32,6 +34,10 @@ type connection struct {
 }
 
 func (p *primary) Connect(context.Context) (driver.Conn, error) {
+	if open := p.open.Add(1); p.limit > 0 && open > p.limit {
+		p.open.Add(-1)
+		return nil, errors.New("too many connections (SQLSTATE 53300)")
+	}
 	return &connection{server: p, number: p.dials.Add(1)}, nil
 }
 
@@ -52,7 +58,11 @@ func (c *connection) QueryContext(ctx context.Context, text string, _ []driver.N
 }
 
 func (c *connection) IsValid() bool { return !c.isBad }
-func (c *connection) Close() error  { return nil }
+
+func (c *connection) Close() error {
+	c.server.open.Add(-1)
+	return nil
+}
 
 func after(d time.Duration) func(context.Context) error {
 	return func(ctx context.Context) error {

@@ -1,6 +1,9 @@
 // Package sqldb runs statements in an application's PostgreSQL, MySQL or MariaDB database, as a guest. It imports no
 // driver, keeps at most one idle connection, changes no session state, and never closes or reconfigures the pool.
 //
+// It opens connections beside the pool in two cases. A replica keeps one there while the application needs the whole
+// pool. And while the database is silent, statements log in there, so that the pool's places stay free.
+//
 // # Guarantees
 //
 // A call returns even if the driver does not. It gives the server 2 s for each answer, and up to 8 s after a timeout.
@@ -36,7 +39,7 @@
 //	mark.go         asks proxies for the primary, and Galera for current data
 //	topology.go     finds out whether the database is a cluster, and whether reads and writes meet one server
 //	shared.go       what all users of one *sql.DB share
-//	pgxpool.go      finds the size of a pgxpool, and whether it is full
+//	pgxpool.go      finds the size of a pgxpool, and how full it is
 //	dialect.go      finds out what the server is, and adapts a statement to it
 //	values.go       gives statements the values of the context with which the node was opened
 //	arguments.go    passes the arguments of a statement
@@ -46,6 +49,8 @@
 //	binlog.go       keeps values out of MySQL's error log, and lets a standby replay a write
 //	handover.go     passes connections on during a burst
 //	kept.go         keeps one connection for the replicas, in case the application fills the pool
+//	silence.go      logs in beside the pool while the database does not answer
+//	connector.go    opens a connection beside the pool
 //	call.go         one use of one connection
 //	drivers.go      makes up for what drivers do with a cancelled context and a bad connection
 //	errors.go       classifies the drivers' errors

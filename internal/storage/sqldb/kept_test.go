@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -121,8 +122,10 @@ func TestAKeptConnectionOutlastsAConflictButNotLastingFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, server := poolOfSize(t, 2)
 		p := keeping(t, db)
-		server.answer = func(context.Context) error { return errors.New("duplicate key (SQLSTATE 23505)") }
 		fill(t, db)
+		mustWrite(t, p)
+		synctest.Wait()
+		server.answer = func(context.Context) error { return errors.New("duplicate key (SQLSTATE 23505)") }
 		for _, wantKept := range []bool{true, false} {
 			if _, err := p.Exec(t.Context(), SQL{Postgres: "UPDATE"}); !errors.Is(err, ErrConflict) {
 				t.Fatalf("the statement returns %v, want a conflict", err)
@@ -131,6 +134,145 @@ func TestAKeptConnectionOutlastsAConflictButNotLastingFailures(t *testing.T) {
 				t.Errorf("the connection is kept: %v, want %v", got, wantKept)
 			}
 			time.Sleep(maxLoan)
+		}
+	})
+}
+
+// hold takes that many connections of the pool, as a migration tool does. The test's end releases them at the latest.
+func hold(t *testing.T, db *sql.DB, count int) (release func()) {
+	t.Helper()
+	var held []*sql.Conn
+	for range count {
+		conn, err := db.Conn(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		held = append(held, conn)
+	}
+	release = func() {
+		for _, conn := range held {
+			conn.Close()
+		}
+	}
+	t.Cleanup(release)
+	return release
+}
+
+// readEvery is how often a replica sends a statement.
+const readEvery = 200 * time.Millisecond
+
+// keepSending sends a replica's statements for the given time. Each must succeed at once.
+func keepSending(t *testing.T, p *Pool, d time.Duration) {
+	t.Helper()
+	for range d / readEvery {
+		time.Sleep(readEvery)
+		began := time.Now()
+		mustWrite(t, p)
+		if took := time.Since(began); took > readEvery/2 {
+			t.Errorf("the replica's statement takes %v", took)
+		}
+	}
+}
+
+// wantQueries fails the test unless the application's queries go on beside the replica's statements. Only the first
+// may have to wait, until the replica's next statement.
+func wantQueries(t *testing.T, p *Pool) {
+	t.Helper()
+	var replica sync.WaitGroup
+	defer replica.Wait()
+	replica.Go(func() { keepSending(t, p, 3*extraFor) })
+
+	patience := 2 * readEvery
+	for range 3 * extraFor / time.Second {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		_, err := p.db.ExecContext(ctx, "SELECT")
+		cancel()
+		if err != nil {
+			t.Errorf("the application's query fails: %v", err)
+			return
+		}
+		patience = 10 * time.Millisecond
+		time.Sleep(time.Second)
+	}
+}
+
+func TestQueriesGoOnBesideAMigrationTool(t *testing.T) {
+	for _, size := range []int{2, 4} {
+		for _, isEarly := range []bool{true, false} {
+			for _, isServerFull := range []bool{false, true} {
+				name := fmt.Sprintf("size=%d,early=%v,server full=%v", size, isEarly, isServerFull)
+				t.Run(name, func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						db, server := poolOfSize(t, size)
+						if isServerFull {
+							server.limit = int64(size)
+						}
+						if isEarly {
+							hold(t, db, size-1)
+						}
+						p := keeping(t, db)
+						keepSending(t, p, time.Second)
+						if !isEarly {
+							hold(t, db, size-1)
+						}
+						wantQueries(t, p)
+					})
+				})
+			}
+		}
+	}
+}
+
+func TestAPoolThatIsFullOnlyAtFirstGetsAKeptConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, server := poolOfSize(t, 2)
+		release := hold(t, db, 2)
+		p := keeping(t, db)
+		release()
+
+		keepSending(t, p, extraFor+time.Second)
+		wantInUse(t, db, 1)
+		if open := server.open.Load(); open != 2 {
+			t.Errorf("the server has %d connections, want only the pool's 2", open)
+		}
+
+		fill(t, db)
+		keepSending(t, p, time.Minute)
+		if open := server.open.Load(); open != 3 {
+			t.Errorf("the server has %d connections, want the pool's 2 and an extra one", open)
+		}
+		p.ReturnConnection()
+		if open := server.open.Load(); open != 2 {
+			t.Errorf("the server has %d connections after the replica's end, want 2", open)
+		}
+	})
+}
+
+func TestABrokenConnectionIsReplacedWhileThePoolIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, server := poolOfSize(t, 2)
+		p := keeping(t, db)
+		fill(t, db)
+		keepSending(t, p, 2*time.Second)
+
+		server.answerAsFormer = readOnly
+		server.former.Store(server.dials.Load())
+		keepSending(t, p, time.Second)
+	})
+}
+
+// The command rescind has such a pool.
+func TestAReplicaAloneStaysWithinItsPool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, server := poolOfSize(t, 2)
+		p := keeping(t, db)
+		var statements sync.WaitGroup
+		for range 2 {
+			statements.Go(func() { keepSending(t, p, 5*time.Second) })
+		}
+		statements.Wait()
+		if dials := server.dials.Load(); dials > 2 {
+			t.Errorf("the replica has opened %d connections, want at most 2", dials)
 		}
 	})
 }

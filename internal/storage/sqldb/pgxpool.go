@@ -35,14 +35,16 @@ func PgxpoolSize(db *sql.DB) int {
 	return 0
 }
 
-// isFull reports whether all connections are in use, or are being opened.
-func (p *pgxpool) isFull() bool {
+func (p *pgxpool) usage() usage {
 	type statistics interface {
-		AcquiredConns() int32
-		ConstructingConns() int32
+		TotalConns() int32
+		IdleConns() int32
 	}
 	stats, ok := reflect.ValueOf(p.pool).MethodByName("Stat").Call(nil)[0].Interface().(statistics)
-	return ok && int(stats.AcquiredConns()+stats.ConstructingConns()) >= p.size
+	if !ok {
+		return usage{limit: p.size}
+	}
+	return usage{limit: p.size, open: int(stats.TotalConns()), inUse: int(stats.TotalConns() - stats.IdleConns())}
 }
 
 // fieldOf returns a field of the struct that v is or points to, or the zero Value.

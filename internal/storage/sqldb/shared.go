@@ -11,6 +11,7 @@ import (
 // shared is what belongs to the application's pool, which the list and the sessions use without knowing of each other.
 type shared struct {
 	backlog  backlog
+	logins   logins
 	topology atomic.Pointer[topology] // The pointer is nil until the first survey, and always for PostgreSQL.
 }
 

@@ -1,0 +1,177 @@
+package sqldb
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A frozen server's kernel still accepts connections, so a login hangs. Through the pool, that login would take a place
+// that the application needs to reach a new primary. And if it were given up, MySQL would later count it towards
+// max_connect_errors, and block the host.
+//
+// So after a statement has got no answer, statements leave the pool alone until the database answers again. They try
+// extra connections instead, whose logins may outlive them. New logins begin beside those that hang, because the
+// address may meanwhile lead to another server.
+
+const (
+	// The pause between two logins is half of the time that the silence has lasted, within these bounds. Only the first
+	// attempt of each kind of statement needs no pause.
+	leastLoginPause = 4 * time.Second
+	mostLoginPause  = 7 * time.Second
+
+	// maxLogins limits the logins that may hang for as long as the silence lasts. They then fill most of a frozen
+	// server's queue, so that few others get into it.
+	maxLogins = 64
+
+	// loginGrace is how long a login may go on after another one has succeeded. It is also the limit of the logins
+	// beyond maxLogins, and of every login at PostgreSQL, which blocks no host.
+	loginGrace = firstPatience << maxDoublings
+)
+
+// silence is a time in which the database does not answer.
+type silence struct {
+	began time.Time
+	ended chan struct{}
+
+	mu        sync.Mutex // mu guards these fields.
+	latest    time.Time  // The latest login began at this time.
+	attempted map[*patience]bool
+}
+
+// claimLogin returns 0 if a statement of the given kind is to log in now, and otherwise when to ask again.
+func (s *silence) claimLogin(kind *patience) (wait time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	pause := min(max(s.latest.Sub(s.began)/2, leastLoginPause), mostLoginPause)
+	if wait := pause - time.Since(s.latest); wait > 0 && s.attempted[kind] {
+		return wait
+	}
+	s.attempted[kind] = true
+	s.latest = time.Now()
+	return 0
+}
+
+// logins tracks the logins of extra connections for one *sql.DB.
+type logins struct {
+	silence atomic.Pointer[silence] // The pointer is nil while the database answers.
+
+	mu      sync.Mutex // mu guards pending.
+	pending map[context.Context]context.CancelFunc
+}
+
+func (l *logins) beginSilence() {
+	l.silence.CompareAndSwap(nil, &silence{
+		began: time.Now(), ended: make(chan struct{}), attempted: map[*patience]bool{},
+	})
+}
+
+func (l *logins) endSilence() {
+	if s := l.silence.Load(); s != nil && l.silence.CompareAndSwap(s, nil) {
+		close(s.ended)
+	}
+}
+
+// add returns the context of a new login. The caller must remove it.
+func (l *logins) add(values context.Context, isPostgres bool) context.Context {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	ctx, cancel := context.WithCancel(context.WithoutCancel(values))
+	if isPostgres || len(l.pending) >= maxLogins {
+		time.AfterFunc(loginGrace, cancel)
+	}
+	if l.pending == nil {
+		l.pending = map[context.Context]context.CancelFunc{}
+	}
+	l.pending[ctx] = cancel
+	return ctx
+}
+
+func (l *logins) remove(ctx context.Context) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.pending[ctx]()
+	delete(l.pending, ctx)
+}
+
+// giveUpAfter ends the logins that are pending now, unless they end by themselves in time.
+func (l *logins) giveUpAfter(grace time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, cancel := range l.pending {
+		if grace == 0 {
+			cancel()
+		} else {
+			time.AfterFunc(grace, cancel)
+		}
+	}
+}
+
+// logIn opens an extra connection in a goroutine. It calls deliver with the connection, or with the zero loan after a
+// failure. ReturnConnection ends the login at the latest.
+//
+// The error of a login is dropped, because the statement goes on to the pool, which gives the same error.
+func (c *call) logIn(deliver func(loan)) {
+	logins := &c.shared.logins
+	server := c.server.Load()
+	login := logins.add(c.wanted, server != nil && server.IsPostgres)
+
+	go func() {
+		began := time.Now()
+		extra, err := c.openExtra(login)
+		logins.remove(login)
+		deliver(extra)
+
+		if err == nil {
+			logins.giveUpAfter(loginGrace)
+		}
+		if isRefused := time.Since(began) < firstPatience; err == nil || isRefused {
+			logins.endSilence()
+		}
+	}()
+}
+
+// awaitAnswer waits while the database is silent. It returns the connection if its own login ends the silence, and
+// otherwise the zero loan, which sends the statement to the pool.
+func (c *call) awaitAnswer() (loan, error) {
+	s := c.shared.logins.silence.Load()
+	if s == nil {
+		return loan{}, nil
+	}
+
+	opened := make(chan loan)
+	left := make(chan struct{})
+	defer close(left)
+	deliver := func(extra loan) {
+		if extra.conn == nil {
+			return
+		}
+		select {
+		case opened <- extra:
+		case <-left:
+			c.offer(extra)
+		}
+	}
+
+	for {
+		wait := s.claimLogin(c.kind)
+		if wait == 0 {
+			c.logIn(deliver)
+			wait = leastLoginPause
+		}
+
+		select {
+		case <-time.After(wait):
+		case extra := <-opened:
+			return extra, nil
+		case <-s.ended:
+			c.hasProgressed.Store(true)
+			return loan{}, nil
+		case <-c.wanted.Done():
+			return loan{}, ErrNoAnswer
+		case <-c.running.Done():
+			return loan{}, ErrNoAnswer
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package sqldb
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// freezable is a server that can freeze. Its kernel then still accepts connections.
+type freezable struct {
+	primary
+	loginTakes time.Duration
+
+	thawed    atomic.Pointer[chan struct{}] // The pointer is nil while new connections reach a server that runs.
+	hanging   atomic.Int64                  // This many logins wait for the frozen server.
+	abandoned atomic.Int64                  // MySQL counts these logins towards max_connect_errors.
+}
+
+// newFreezable returns a pool of four at such a server. Without a dialect, it is treated like MySQL.
+func newFreezable(t *testing.T) (*freezable, *Pool) {
+	server := &freezable{answer: after(time.Millisecond), answerAsFormer: after(time.Hour)}
+	db := sql.OpenDB(server)
+	db.SetMaxOpenConns(4)
+	t.Cleanup(func() { db.Close() })
+	p := New(db)
+	p.KeepConnection()
+	t.Cleanup(p.ReturnConnection)
+	if err := ping(t.Context(), p, new(patience)); err != nil {
+		t.Fatal(err)
+	}
+	return server, p
+}
+
+func (s *freezable) Connect(ctx context.Context) (driver.Conn, error) {
+	if thawed := s.thawed.Load(); thawed != nil {
+		s.hanging.Add(1)
+		defer s.hanging.Add(-1)
+		select {
+		case <-*thawed:
+		case <-ctx.Done():
+			s.abandoned.Add(1)
+			return nil, ctx.Err()
+		}
+	}
+	if err := after(s.loginTakes)(ctx); err != nil {
+		return nil, err
+	}
+	return s.primary.Connect(ctx)
+}
+
+func (s *freezable) freeze() {
+	s.former.Store(s.dials.Load())
+	s.thawed.Store(new(make(chan struct{})))
+}
+
+func (s *freezable) thaw() { close(*s.thawed.Swap(nil)) }
+
+// failOver leaves the former primary frozen.
+func (s *freezable) failOver() { s.thawed.Store(nil) }
+
+func ping(ctx context.Context, p *Pool, kind *patience) error {
+	return p.use(ctx, kind, func(c *call) error {
+		_, err := c.exec("SELECT", nil)
+		return err
+	})
+}
+
+// pingUntilAnswered repeats a statement as a replica repeats its read, and gives each attempt at most limit.
+func pingUntilAnswered(t *testing.T, p *Pool, kind *patience, limit time.Duration) {
+	for t.Context().Err() == nil {
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
+		err := ping(ctx, p, kind)
+		cancel()
+		if err == nil {
+			return
+		}
+		time.Sleep(readEvery)
+	}
+}
+
+// The statements of sessions share the *sql.DB, and end with their requests.
+func TestNoLoginIsAbandonedAtAFrozenServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, replica := newFreezable(t)
+		server.freeze()
+		var callers sync.WaitGroup
+		callers.Go(func() { pingUntilAnswered(t, replica, new(patience), time.Hour) })
+
+		time.Sleep(firstPatience + time.Second)
+		callers.Go(func() { pingUntilAnswered(t, replica, new(patience), time.Hour) })
+		sessions, refresh := New(replica.db), new(patience)
+		for range leastAtOnce {
+			callers.Go(func() { pingUntilAnswered(t, sessions, refresh, time.Second) })
+		}
+
+		time.Sleep(100 * time.Second)
+		wantInUse(t, replica.db, 0)
+		if hanging := server.hanging.Load(); hanging > 20 {
+			t.Errorf("%d logins wait at the server, want at most 20", hanging)
+		}
+
+		server.thaw()
+		thawed := time.Now()
+		callers.Wait()
+		if took := time.Since(thawed); took > time.Second {
+			t.Errorf("the statements succeed %v after the freeze", took)
+		}
+		if abandoned := server.abandoned.Load(); abandoned > 0 {
+			t.Errorf("%d logins were abandoned", abandoned)
+		}
+		if open := server.open.Load(); open > 4 {
+			t.Errorf("%d connections remain open", open)
+		}
+	})
+}
+
+func TestLoginsThatHangDoNotDelayAFailover(t *testing.T) {
+	for _, election := range []int{3, 7, 11, 20, 100, 102, 104, 106, 3600} {
+		synctest.Test(t, func(t *testing.T) {
+			server, p := newFreezable(t)
+			server.freeze()
+			var reader sync.WaitGroup
+			reader.Go(func() { pingUntilAnswered(t, p, new(patience), time.Hour) })
+			time.Sleep(time.Duration(election) * time.Second)
+			if hanging := server.hanging.Load(); hanging > maxLogins+2 {
+				t.Errorf("%d logins hang after %d s", hanging, election)
+			}
+
+			server.failOver()
+			began := time.Now()
+			reader.Wait()
+			if took := time.Since(began); took > firstPatience<<maxDoublings {
+				t.Errorf("after an election of %d s, the read needs %v", election, took)
+			}
+
+			time.Sleep(loginGrace + time.Second)
+			if hanging := server.hanging.Load(); hanging > 0 {
+				t.Errorf("%d logins still hang at the former primary", hanging)
+			}
+		})
+	}
+}
+
+func TestTheFirstLogoutAfterAFailoverDoesNotWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, p := newFreezable(t)
+		server.freeze()
+		var reader sync.WaitGroup
+		defer reader.Wait()
+		reader.Go(func() { pingUntilAnswered(t, p, new(patience), time.Hour) })
+		time.Sleep(time.Minute)
+
+		server.failOver()
+		began := time.Now()
+		if err := ping(t.Context(), p, new(patience)); err != nil || time.Since(began) > readEvery {
+			t.Errorf("the logout ends after %v with %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestASlowLoginGetsThrough(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, p := newFreezable(t)
+		server.loginTakes = 6 * time.Second
+		server.former.Store(server.dials.Load())
+
+		began := time.Now()
+		pingUntilAnswered(t, p, new(patience), time.Hour)
+		if took := time.Since(began); took > 20*time.Second {
+			t.Errorf("the statement succeeds after %v", took)
+		}
+	})
+}
+
+func TestClosingEndsTheLoginsThatHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, p := newFreezable(t)
+		server.freeze()
+		for range 2 {
+			if err := ping(t.Context(), p, new(patience)); err == nil {
+				t.Fatal("a frozen server answers")
+			}
+		}
+
+		p.ReturnConnection()
+		synctest.Wait()
+		if hanging := server.hanging.Load(); hanging > 0 {
+			t.Errorf("%d logins still hang", hanging)
+		}
+	})
+}
