@@ -8,6 +8,7 @@ import (
 
 	"rescind/cmd/node/e2e/internal/api"
 	"rescind/cmd/node/e2e/internal/site"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
 )
 
@@ -96,7 +97,7 @@ func TestDatabaseFaultsGuest(t *testing.T) {
 func countConnectErrors(d *site.Database) {
 	_, limit := freezeOfServer()
 	d.Inside(func() error {
-		return d.Server.RestartWith("--skip-name-resolve=0", fmt.Sprint("--max-connect-errors=", limit))
+		return d.Server.RestartWith("--disable-skip-name-resolve", fmt.Sprint("--max-connect-errors=", limit))
 	})
 
 	_, port, err := net.SplitHostPort(d.Server.Addr)
@@ -130,8 +131,14 @@ func (h *hosts) freeze() {
 	length, _ := freezeOfServer()
 	server := h.Database.Server.Process()
 	h.Must(server.Pause())
-	defer func() { h.Must(server.Continue()) }()
+	h.T.Cleanup(func() { _ = server.Continue() }) // An error means that the server has ended.
 	h.Observe(length)
+	h.Must(server.Continue())
+
+	// The server works through the logins in its queue before it gets to this one.
+	if err := h.latecomer.PingContext(fixtures.PatientContext(h.T)); err != nil {
+		h.T.Errorf("after a freeze, the machine of the guards cannot log in: %v", err)
+	}
 }
 
 func (h *hosts) restart() {

@@ -30,12 +30,15 @@ type hosts struct {
 	*site.Site
 	guarded, unguarded []*application // Twins have the same index.
 	users              *guestUsers
+	latecomer          *sql.DB // This pool is on the machine of the guards, and has no connection before the freeze ends.
 }
 
 func startHosts(s *site.Site, layouts []layout) *hosts {
 	h := &hosts{Site: s}
 	withGuards, withoutGuards := s.AddMachine(), s.AddMachine()
-	author := openGuard(s, openPoolAt(s.AddMachine(), layout{driver: site.UsualDrivers[s.Database.Server.Kind], size: 4}))
+	usual := layout{driver: site.UsualDrivers[s.Database.Server.Kind], size: 4}
+	author := openGuard(s, openPoolAt(s.AddMachine(), usual))
+	h.latecomer = openPoolAt(withGuards, usual)
 	for _, l := range layouts {
 		h.guarded = append(h.guarded, newApplication(withGuards, l))
 		h.unguarded = append(h.unguarded, newApplication(withoutGuards, l))

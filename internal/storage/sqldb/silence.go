@@ -25,6 +25,9 @@ const (
 	// server's queue, so that few others get into it.
 	maxLogins = 64
 
+	// doubtAfter is how long a silence lasts before a crowded pool is probed. Most failovers are over by then.
+	doubtAfter = 30 * time.Second
+
 	// loginGrace is how long a login may go on after another one has succeeded. It is also the limit of the logins
 	// beyond maxLogins, and of every login at PostgreSQL, which blocks no host.
 	loginGrace = firstPatience << maxDoublings
@@ -38,6 +41,18 @@ type silence struct {
 	mu        sync.Mutex // mu guards these fields.
 	latest    time.Time  // The latest login began at this time.
 	attempted map[*patience]bool
+	hasProbed bool
+}
+
+// claimProbe reports whether the caller may send this silence's only probe through a crowded pool.
+func (s *silence) claimProbe() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.hasProbed || time.Since(s.began) < doubtAfter {
+		return false
+	}
+	s.hasProbed = true
+	return true
 }
 
 // claimLogin returns 0 if a statement of the given kind is to log in now, and otherwise when to ask again.

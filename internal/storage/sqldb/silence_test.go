@@ -194,3 +194,52 @@ func TestClosingEndsTheLoginsThatHang(t *testing.T) {
 		}
 	})
 }
+
+func TestTheLastPlaceOfThePoolStaysFreeDuringAFreeze(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, p := newFreezable(t)
+		hold(t, p.db, 3)
+		for range 2 { // The first statement starts the login of the extra connection.
+			pingUntilAnswered(t, p, new(patience), time.Hour)
+			synctest.Wait()
+		}
+
+		server.freeze()
+		var callers sync.WaitGroup
+		defer callers.Wait()
+		defer server.thaw()
+		for range 2 {
+			callers.Go(func() { pingUntilAnswered(t, p, new(patience), time.Hour) })
+		}
+		for range doubtAfter / readEvery {
+			time.Sleep(readEvery)
+			wantInUse(t, p.db, 3)
+		}
+	})
+}
+
+// A proxy that is full lets further logins hang, while its connections work.
+func TestACrowdedPoolIsUsedIfOnlyLoginsHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, p := newFreezable(t)
+		hold(t, p.db, 3)
+		server.thawed.Store(new(make(chan struct{})))
+		pingUntilAnswered(t, p, new(patience), time.Hour)
+
+		release := hold(t, p.db, 1)
+		if err := ping(t.Context(), p, new(patience)); err == nil {
+			t.Fatal("a statement succeeds without a connection")
+		}
+		release()
+		if err := ping(t.Context(), p, new(patience)); err != nil {
+			t.Errorf("after a wait for the pool, the statement fails: %v", err)
+		}
+
+		p.shared.logins.beginSilence()
+		began := time.Now()
+		pingUntilAnswered(t, p, new(patience), time.Hour)
+		if took := time.Since(began); took > 2*doubtAfter {
+			t.Errorf("after a timeout, a statement succeeds only after %v", took)
+		}
+	})
+}
