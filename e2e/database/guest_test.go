@@ -2,7 +2,6 @@ package database
 
 import (
 	"fmt"
-	"net"
 	"testing"
 	"time"
 
@@ -79,7 +78,8 @@ func TestDatabaseFaultsGuest(t *testing.T) {
 			s := site.New(t, site.Config{Program: site.API, Namespaces: true, Database: kind})
 			successor := s.Database.StartServer(kind)
 			if kind == sqltest.MariaDB {
-				countConnectErrors(s.Database)
+				_, maxConnectErrors := freezeOfServer()
+				countConnectErrors(s.Database, maxConnectErrors)
 			}
 
 			h := startHosts(s, layoutsOf(kind))
@@ -90,20 +90,6 @@ func TestDatabaseFaultsGuest(t *testing.T) {
 			h.judge("a failover", func() { h.failOver(successor) })
 		})
 	}
-}
-
-// countConnectErrors makes the server count the failed logins of each machine. It counts none from 127.0.0.1, and none
-// with skip_name_resolve.
-func countConnectErrors(d *site.Database) {
-	_, limit := freezeOfServer()
-	d.Inside(func() error {
-		return d.Server.RestartWith("--disable-skip-name-resolve", fmt.Sprint("--max-connect-errors=", limit))
-	})
-
-	_, port, err := net.SplitHostPort(d.Server.Addr)
-	d.Site.Must(err)
-	d.SetTable("publish", fmt.Sprintf(
-		"chain to {\ntype nat hook prerouting priority -100\ntcp dport %s dnat ip to %s\n}", port, d.Server.Addr))
 }
 
 func (h *hosts) startLateTools() {
@@ -128,7 +114,8 @@ func (h *hosts) fillPools() {
 
 // freeze leaves the queries waiting, because applications that gave up their logins would get their own host blocked.
 func (h *hosts) freeze() {
-	length, _ := freezeOfServer()
+	length, maxConnectErrors := freezeOfServer()
+	before := abortedLogins(h.Database)
 	server := h.Database.Server.Process()
 	h.Must(server.Pause())
 	h.T.Cleanup(func() { _ = server.Continue() }) // An error means that the server has ended.
@@ -138,6 +125,14 @@ func (h *hosts) freeze() {
 	// The server works through the logins in its queue before it gets to this one.
 	if err := h.latecomer.PingContext(fixtures.PatientContext(h.T)); err != nil {
 		h.T.Errorf("after a freeze, the machine of the guards cannot log in: %v", err)
+	}
+	if h.Database.Server.Kind != sqltest.MariaDB {
+		return
+	}
+	aborted := abortedLogins(h.Database) - before
+	h.T.Logf("recovery: the server has counted %d logins that were given up during the freeze", aborted)
+	if aborted > maxConnectErrors {
+		h.T.Errorf("%d logins were given up, want at most %d", aborted, maxConnectErrors)
 	}
 }
 

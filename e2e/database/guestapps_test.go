@@ -24,24 +24,29 @@ import (
 // queryEvery is the pause between two queries of an application, and between two checks at a guard.
 const queryEvery = 100 * time.Millisecond
 
-// hosts holds the applications of TestDatabaseFaultsGuest. They run in the test's process. Those with a guard connect
-// from one machine, and their twins from another, so that a server can block the first alone.
+// hosts holds the applications of TestDatabaseFaultsGuest. They run in the test's process. Those with a guard and a
+// roomy pool connect from one machine, which a server can therefore block alone. Any login of the others that succeeded
+// would make the server forget that machine's errors.
 type hosts struct {
 	*site.Site
 	guarded, unguarded []*application // Twins have the same index.
 	users              *guestUsers
-	latecomer          *sql.DB // This pool is on the machine of the guards, and has no connection before the freeze ends.
+	latecomer          *sql.DB // This pool is on that machine, and has no connection before the freeze ends.
 }
 
 func startHosts(s *site.Site, layouts []layout) *hosts {
 	h := &hosts{Site: s}
-	withGuards, withoutGuards := s.AddMachine(), s.AddMachine()
+	roomy, crowded, twins := s.AddMachine(), s.AddMachine(), s.AddMachine()
 	usual := layout{driver: site.UsualDrivers[s.Database.Server.Kind], size: 4}
 	author := openGuard(s, openPoolAt(s.AddMachine(), usual))
-	h.latecomer = openPoolAt(withGuards, usual)
+	h.latecomer = openPoolAt(roomy, usual)
 	for _, l := range layouts {
-		h.guarded = append(h.guarded, newApplication(withGuards, l))
-		h.unguarded = append(h.unguarded, newApplication(withoutGuards, l))
+		machine := roomy
+		if l.held == l.size-1 {
+			machine = crowded
+		}
+		h.guarded = append(h.guarded, newApplication(machine, l))
+		h.unguarded = append(h.unguarded, newApplication(twins, l))
 	}
 	for _, a := range h.guarded {
 		a.guard = openGuard(s, a.db)

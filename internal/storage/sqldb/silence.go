@@ -149,7 +149,7 @@ func (c *call) logIn(deliver func(loan)) {
 
 // awaitAnswer waits while the database is silent. It returns the connection if its own login ends the silence, and
 // otherwise the zero loan, which sends the statement to the pool.
-func (c *call) awaitAnswer() (loan, error) {
+func (c *call) awaitAnswer(ctx context.Context) (loan, error) {
 	s := c.shared.logins.silence.Load()
 	if s == nil {
 		return loan{}, nil
@@ -183,9 +183,7 @@ func (c *call) awaitAnswer() (loan, error) {
 		case <-s.ended:
 			c.hasProgressed.Store(true)
 			return loan{}, nil
-		case <-c.wanted.Done():
-			return loan{}, ErrNoAnswer
-		case <-c.running.Done():
+		case <-ctx.Done():
 			return loan{}, ErrNoAnswer
 		}
 	}

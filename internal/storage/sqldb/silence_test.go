@@ -72,7 +72,7 @@ func ping(ctx context.Context, p *Pool, kind *patience) error {
 
 // pingUntilAnswered repeats a statement as a replica repeats its read, and gives each attempt at most limit.
 func pingUntilAnswered(t *testing.T, p *Pool, kind *patience, limit time.Duration) {
-	for t.Context().Err() == nil {
+	for end := time.Now().Add(2 * time.Hour); time.Now().Before(end); {
 		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		err := ping(ctx, p, kind)
 		cancel()
@@ -81,6 +81,7 @@ func pingUntilAnswered(t *testing.T, p *Pool, kind *patience, limit time.Duratio
 		}
 		time.Sleep(readEvery)
 	}
+	t.Error("the statement is never answered")
 }
 
 // The statements of sessions share the *sql.DB, and end with their requests.
