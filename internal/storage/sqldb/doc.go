@@ -49,6 +49,7 @@
 //	binlog.go       keeps values out of MySQL's error log, and lets a standby replay a write
 //	handover.go     passes connections on during a burst
 //	kept.go         keeps one connection for the replicas, in case the application fills the pool
+//	crowding.go     keeps that connection beside the pool while the application needs the whole pool
 //	silence.go      logs in beside the pool while the database does not answer
 //	connector.go    opens a connection beside the pool
 //	call.go         one use of one connection
