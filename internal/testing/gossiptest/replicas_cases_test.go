@@ -313,3 +313,20 @@ func TestANewReplicaWithAWrongClockStartsNoSecondList(t *testing.T) {
 		})
 	}
 }
+
+// The new replica loses its source before it holds the list, and so forgets the member that the source misses.
+func TestACopyFromAMinorityHasNoBound(t *testing.T) {
+	s, r := newScript(t, 2)
+	s.seedList = append(s.seedList, "new")
+	s.wallIn(rejecting, r[0])
+	s.logOut(r[0], s.wall(r[0]))
+	s.must(s.wait(15 * time.Second))
+	s.pagesAt = s.now + 10*time.Second
+	added := s.startAt("new")
+	s.must(s.wait(2 * time.Second))
+	s.raise(wall{stopsOut: true}, 15*time.Second, r[1])
+	s.must(s.wait(35 * time.Second))
+	if added.announcedAt == 0 || added.asOf != 0 {
+		t.Errorf("the new replica holds a list since %v, and has the bound %v", added.announcedAt, added.asOf)
+	}
+}

@@ -130,6 +130,9 @@ func (rec *faultRecord) loseServers(f *fleet, d time.Duration) {
 	isUp := func(s *natsServer) bool { return f.now >= s.upAt && f.walls[s.address] == nil }
 	if !slices.ContainsFunc(f.servers, isUp) {
 		rec.natsBackAt = rec.serversWellAt
+		if !f.hasOnlyOneServer() && rec.followsLoss(f, nextLossAfter) { // Without a majority, nobody forgets the lost.
+			rec.void(f)
+		}
 	}
 
 	for _, r := range f.replicas {
