@@ -13,6 +13,7 @@ import (
 
 	"rescind"
 	"rescind/guard"
+	"rescind/guard/gossipguard"
 	"rescind/guard/sqlguard"
 	"rescind/internal/testing/sqlmodel"
 	"rescind/internal/tokens/filing"
@@ -27,6 +28,8 @@ var secondSecret = []byte("Zr4Tq9WmB2xKc7HnV5yLd8JfP3sGa6Eu1NoXiC0tbQ7k")
 type sharedList struct {
 	*testing.T
 	database *sqlmodel.Database
+
+	importsGossipGuard bool // Otherwise the programs import sqlguard.
 }
 
 // program is a guard on a sharedList.
@@ -75,8 +78,14 @@ func (l sharedList) try(cfg guard.Config) (program, error) {
 	cfg.DB = p.client.DB
 	cfg.Logger = slog.New(slog.NewTextHandler(p.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 
+	open := sqlguard.Open
+	if l.importsGossipGuard {
+		open = gossipguard.Open
+		cfg.Getenv = func(name string) string { return map[string]string{"RESCIND_GOSSIP_OFF": "true"}[name] }
+	}
+
 	var err error
-	if p.Guard, err = sqlguard.Open(l.Context(), cfg); err == nil {
+	if p.Guard, err = open(l.Context(), cfg); err == nil {
 		l.Cleanup(func() { p.Close() })
 	}
 	time.Sleep(time.Second) // A new list refuses the tokens of its first second.
@@ -114,10 +123,10 @@ func (l sharedList) wantRefusal(cfg guard.Config, parts ...string) {
 }
 
 // recordAsEarlierRelease leaves the row of a program of release 0.14 that has checked tokens.
-func (l sharedList) recordAsEarlierRelease(name string) {
+func (l sharedList) recordAsEarlierRelease(name, settings string) {
 	const insert = "INSERT INTO rescind_settings (cluster, issuer, lifetime_ms, fingerprints, claims) " +
 		"VALUES ($1, $2, $3, $4, $5)"
-	must(l.database.Connect(l).DB.Exec(insert, "rescind", name, lifetime.Milliseconds(), int64(0), "{}"))
+	must(l.database.Connect(l).DB.Exec(insert, "rescind", name, lifetime.Milliseconds(), int64(0), settings))
 }
 
 func tokenOf(iss, user string) string {
@@ -187,7 +196,7 @@ func TestAMemberStatesTheClaimByWhichItFiles(t *testing.T) {
 	withSharedList(t, func(l sharedList) {
 		shop := namedAs("shop")
 		api := l.serve(withUserClaim(shop, "id"), "shop")
-		l.serve(shop, "shop").Close()
+		l.serve(declared(shop), "shop").Close()
 		api.ban("eve")
 		l.wantRefusal(shop, "guard.Config.UserClaim")
 	})
@@ -198,6 +207,7 @@ func TestADeclaredChangeIsNeededOnce(t *testing.T) {
 		old := l.serve(namedAs("old"), "old")
 		old.ban("eve")
 
+		script := l.start(namedAs("old"))
 		l.start(declared(namedAs("new")))
 		l.start(namedAs("new"))
 		old.want("old", "ada", nil)
@@ -205,8 +215,8 @@ func TestADeclaredChangeIsNeededOnce(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		l.serve(namedAs("new"), "new").want("new", "eve", nil)
 
-		script := l.start(namedAs("old"))
-		wantText(l.T, script.Suspend(l.Context(), "bob"), `do not look up the issuer "old"`)
+		wantText(l.T, script.Suspend(l.Context(), "bob"), `"old" is new to this list again`)
+		l.wantRefusal(namedAs("old"), `"old" is new to this list again`)
 	})
 }
 
@@ -280,7 +290,7 @@ func TestAListWithoutRecordsAdmitsALoneMember(t *testing.T) {
 func TestTwoApplicationsOfAnEarlierReleaseKeepSharingAList(t *testing.T) {
 	withSharedList(t, func(l sharedList) {
 		l.start(namedAs("shop")).Close()
-		l.recordAsEarlierRelease("blog")
+		l.recordAsEarlierRelease("blog", "{}")
 		l.serve(namedAs("shop"), "shop").ban("eve")
 
 		l.start(namedAs("blog")).ban("bob")

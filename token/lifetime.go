@@ -60,7 +60,7 @@ func (v *Verifier) expiry(a *signedToken, r *verifyOptions) rescind.Millis {
 // be longer at another node. So the record of a token with a window lasts as long as any window could, which horizon
 // bounds. The result is the same for each repeat of a logout, unless the token has no time of issue.
 func (v *Verified) recordExpiry() time.Time {
-	if v.issuer == nil || v.refreshWindow() == 0 {
+	if v.issuer == nil || v.refreshWindow() == 0 && !v.hasWindowElsewhere() {
 		return v.lastExpiry()
 	}
 

@@ -246,3 +246,16 @@ func TestACommandWithAFormerNameActsUnderThePresentOne(t *testing.T) {
 		s.awaitValid(api, store, "eve")
 	})
 }
+
+func TestRunsOfTestsWithAMockProviderEachNeedTheirOwnList(t *testing.T) {
+	t.Parallel()
+	s := newSiteOn(t, sqltest.Postgres)
+	first := settings{name: "http://127.0.0.1:40001", secret: sharedSecret}
+	second := settings{name: "http://127.0.0.1:40002", secret: sharedSecret}
+	run := s.serving(s.launchMember(first, false), first)
+	s.ban(run, "eve")
+	run.stop()
+
+	s.wantRefusal(func() *program { return s.launchMember(second, false) }, "RESCIND_CLUSTER_NAME")
+	s.serving(s.launchMember(second, false, "RESCIND_CLUSTER_NAME=run-2"), second)
+}

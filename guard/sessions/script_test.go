@@ -18,7 +18,7 @@ func scriptOfShop(t *testing.T, node guard.Node) app {
 	script := appOn(t, node, sessions.Config{})
 	shop := issuerrow.Row{Issuer: "shop", Fingerprints: 1, Claims: "{}"}
 	table := issuertext.TableOf(&issuerrow.Snapshot{Rows: []issuerrow.Row{shop}, Fingerprints: 1})
-	script.guard.Verifier().Inherit(table.Adoption(filing.Of(nil), issuertext.Entry{}))
+	script.guard.Verifier().Inherit(table.Adoption(filing.Of(nil), issuertext.Entry{}, false))
 	return script
 }
 

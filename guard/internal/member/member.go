@@ -18,6 +18,8 @@ type Kind struct {
 	Package string // Each error begins with this name.
 	Drivers cluster.Drivers
 
+	MayBeScript bool // See host.Link.
+
 	// Describe reads the settings. Its result may lack the key, if the database stores one.
 	Describe func() (cluster.Config, error)
 }
@@ -51,7 +53,8 @@ func (k Kind) start(ctx context.Context) (opening.Started, error) {
 			claims := issuertext.Texts(entry.TrustedIssuer)
 			node.RecordSettings(ctx, cluster.IssuerSettings{Claims: claims, Standing: entry.Standing})
 		},
-		Settings: node.SettingsReader(),
+		Settings:    node.SettingsReader(),
+		MayBeScript: k.MayBeScript,
 	}
 	return opening.Started{Node: node, Link: link, Close: node.Close}, nil
 }

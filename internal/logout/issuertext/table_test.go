@@ -36,7 +36,8 @@ func TestAnUnprovenNameIsAdoptedOnlyWithoutABetterOne(t *testing.T) {
 		{map[string]string{recordfmt.GuardIssuer: `{"allow_any_iss":true,"allow_no_iss":true}`, "shpo": unproven}, nil},
 	} {
 		var got []string
-		for _, i := range tableOf(c.rows).namedWithSameSecret(filing.Of(nil)) {
+		table := tableOf(c.rows)
+		for _, i := range table.named(filing.Of(nil), table.hasSameSecret) {
 			got = append(got, i.Issuer)
 		}
 		if !slices.Equal(got, c.want) {

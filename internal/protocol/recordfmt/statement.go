@@ -18,9 +18,12 @@ func StatementKey(name uint32, field int) rescind.Key {
 
 // StatementRecord returns the record with the digest d that replaces held, which may be the zero Record.
 func StatementRecord(d rescind.Digest, held rescind.Record, value uint32) rescind.Record {
-	version := held.IssuedBefore>>32 + 1
+	version := rescind.Millis(StatedVersion(held) + 1)
 	return rescind.Record{Digest: d, IssuedBefore: version<<32 | rescind.Millis(value), ExpiresAt: raiseBase}
 }
 
 // StatedValue returns the value in a result of StatementRecord.
 func StatedValue(r rescind.Record) uint32 { return uint32(r.IssuedBefore) }
+
+// StatedVersion returns how many values have been stated in a result of StatementRecord.
+func StatedVersion(r rescind.Record) int64 { return int64(r.IssuedBefore >> 32) }

@@ -33,6 +33,8 @@ const (
 //	Active    own, on top of the recorded row    a parent's row with its name, or one for which own may stand
 //	Server    own
 //	Parent    own, marked as a parent's
+//
+// An Untried member that shares a secret with its row also updates the fingerprints, so the row follows a rotation.
 func Next(own Row, standing Standing, table []Row) (Row, Verdict) {
 	row, verdict := next(own, standing, table)
 	recorded, _ := Find(table, own.Issuer)
@@ -46,6 +48,10 @@ func next(own Row, standing Standing, table []Row) (Row, Verdict) {
 	recorded, isRecorded := Find(table, own.Issuer)
 	switch standing {
 	case Untried:
+		if own.Fingerprints != recorded.Fingerprints && own.Fingerprints.Overlap(recorded.Fingerprints) {
+			recorded.Fingerprints = own.Fingerprints
+			return recorded, Write
+		}
 		mayLackName := own.hasDefaultName() && len(table) > 0
 		if isRecorded || mayLackName {
 			return Row{}, Leave

@@ -28,6 +28,7 @@ func TestNext(t *testing.T) {
 	const long = `{"a":31536000000000001,"b":2}`
 	longer := Row{Issuer: "login", Lifetime: 2 * time.Hour, Fingerprints: 1, Claims: parent.Claims}
 	keyless := Row{Issuer: "login", Lifetime: time.Hour, Claims: `{}`}
+	rotating := Row{Issuer: "login", Lifetime: time.Hour, Fingerprints: 2<<16 | 1, Claims: `{"a":1}`}
 	var none Row
 
 	for _, c := range []struct {
@@ -40,6 +41,8 @@ func TestNext(t *testing.T) {
 		{"the first row", Untried, login(`{"a":1}`), none, Write, tentative},
 		{"a second name", Untried, login(`{"a":1}`), unnamed, Write, tentative},
 		{"a recorded name", Untried, login(`{"a":2}`), tentative, Leave, none},
+		{"an added secret", Untried, rotating, login(`{"a":1}`), Write, rotating},
+		{"another secret", Untried, ofOtherSecret, unnamed, Leave, none},
 		{"the default name beside another", Untried, unnamed, tentative, Leave, none},
 
 		{"the first token", Active, login(`{"a":1}`), tentative, Write, login(`{"a":1}`)},

@@ -14,24 +14,13 @@
 //
 //   - The program lacks a name of its issuer that has live records, or moves an alias or allow-no-iss to another
 //     issuer.
-//   - It has only issuers that the list does not know.
+//   - It runs beside other members, and lacks the name under which its issuer now files.
+//   - It has only issuers that the list does not know, or has retired.
 //   - It is a member, adds an issuer, and lacks another that has live records.
-//   - It changes or removes a claim by which live records are filed.
+//   - It changes or removes a claim by which live records are filed, or by which another running member may file.
 //
-// A follower must also fit its parent's issuers, even before the first logout.
+// A follower must also fit its parent's issuers, even before the first logout. For a name that the statement lacks, the
+// row that an earlier release has left in rescind_settings counts instead; see [List.CompletedBy].
 //
-// # What the rule cannot see
-//
-// These look like correct set-ups, so a logout can still miss, or reach too far:
-//
-//   - Two applications have one issuer name, such as app, and one cluster name. A ban hits that ID in both.
-//   - A service has the API's name only as an alias. The API misses the logouts that this service takes.
-//   - A guard without a name has the secret of a separate application on its list. It adopts that name, so bans hit
-//     both.
-//   - A back office with the API's name checks tokens, and adds a UserClaim. It looks like a new release of the API,
-//     which misses its bans, and reports issuer-setting-changed.
-//   - A program omits the API's SessionClaim while no session is logged out. Its logout then ends only the one token.
-//   - A replica that still runs with only the former name misses the logouts under the new one, and reports that.
-//   - A script has another cluster name, and so bans on a list of its own.
-//   - A token.Verifier that the application builds itself is not checked, and states nothing.
+// docs/library/names.md lists the mistakes that look like correct set-ups.
 package filing

@@ -21,19 +21,19 @@ func (l List) WindowSince(name string) (since rescind.Millis, lacksWindow bool) 
 
 // DueWindows returns the facts that the list lacks about the windows of the entries, which are in effect since began.
 // They must be stored before the result of [Due]. No fact removes a window, because a program may only have omitted it.
-func DueWindows(l List, entries []Entry, began time.Time) (facts []Fact) {
+// An entry without a window therefore passes on the window that its names have in the statement or in the rows.
+func DueWindows(l List, r Recorded, entries []Entry, began time.Time) (facts []Fact) {
+	completed := l.CompletedBy(r)
 	for _, e := range entries {
-		if !e.HasWindow {
-			continue
-		}
-
 		var since uint32
 		isKnown := false
 		for _, name := range e.names() {
-			since = max(since, l.value(l.hash(name), windowSince))
-			isKnown = isKnown || l.States(name)
+			since = max(since, completed.value(l.hash(name), windowSince))
+			isKnown = isKnown || completed.mentions(l.hash(name))
 		}
 		switch {
+		case since == 0 && !e.HasWindow:
+			continue
 		case since == 0 && isKnown:
 			since = uint32(began.Unix())
 		case since == 0:

@@ -22,7 +22,7 @@ func (k *Keeper) PrepareReload(next []filing.Entry) (commit func(), err error) {
 		before = nil
 	}
 	if k.wasAdmitted || k.refusal != nil { // Until then, the list may be incomplete.
-		if reloaded, err = k.admit(context.Background(), next, before, false); err != nil {
+		if reloaded, err = k.admitLocked(context.Background(), next, before, false); err != nil {
 			return nil, err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -102,16 +103,28 @@ func TestAVerifierThatIsNotJudgedIgnoresTheListsWindow(t *testing.T) {
 	})
 }
 
-func TestALogoutIsNotRefusedByAListThatStillLoads(t *testing.T) {
+func TestAListThatStillLoadsTakesLogoutsOnlyUnderStatedNames(t *testing.T) {
 	atStartAndReload(t, func(h *history) {
+		storeWhileLoading := func(name string) error {
+			key := rescind.Key{Scope: rescind.ScopeSub, Issuer: name, ID: "ada"}
+			service := logout.New(h.node, h.start(asLoading{h.node}, entry(name)), quiet)
+			_, err := service.Revoke(h.Context(), logout.Target{Revocation: rescind.Revocation{Key: key}},
+				logout.Sender{}, logout.Wait{})
+			return err
+		}
+		beforeStatement := storeWhileLoading("b") // The statement may be in the part that the node lacks.
+
 		h.use(entry("a"))
 		h.store(logout.Suspend, rescind.ScopeSub, "a")
-		key := rescind.Key{Scope: rescind.ScopeSID, Issuer: "b", ID: "phone"}
-		whileLoading := h.start(asLoading{h.node}, entry("b")).NameKeeper().BeforeStore(h.Context(), key, true)
-		onceLoaded := h.start(h.node, entry("b")).NameKeeper().BeforeStore(h.Context(), key, true)
-		if whileLoading != nil || onceLoaded == nil {
-			h.Errorf("the result is %v while the list loads, and %v afterwards", whileLoading, onceLoaded)
+		for _, err := range []error{beforeStatement, storeWhileLoading("b")} {
+			if token.Status(err) != http.StatusServiceUnavailable {
+				h.Errorf("under another name, the result is %v, want 503", err)
+			}
 		}
+		if err := storeWhileLoading("a"); err != nil {
+			h.Errorf("under the stated name, the result is %v", err)
+		}
+		h.wantRefusal(`"b" is new`, entry("b"))
 	})
 }
 
