@@ -73,6 +73,30 @@ func TestTheRollbackOfAnAddedClaimFailsItsStart(t *testing.T) {
 	}
 }
 
+// The API's rollback imports gossipguard, so a program on sqlguard can only be a script.
+func TestAScriptStillBansAfterTheAPIHasAddedAClaim(t *testing.T) {
+	withSharedList(t, func(l sharedList) {
+		gossiping := l.onGossipGuard()
+		gossiping.serve(guard.Config{}, "").Close()
+		api := gossiping.serve(guard.Config{UserClaim: "id"}, "")
+		api.ban("eve")
+
+		l.start(guard.Config{}).ban("bob")
+		api.want("", "bob", token.ErrSuspended)
+		gossiping.wantRefusal(guard.Config{}, "UserClaim")
+	})
+}
+
+func TestASecondServiceOnSQLGuardIsNoScript(t *testing.T) {
+	withSharedList(t, func(l sharedList) {
+		gossiping := l.onGossipGuard()
+		gossiping.serve(guard.Config{}, "").Close()
+		l.serve(guard.Config{}, "").Close()
+		gossiping.serve(guard.Config{UserClaim: "id"}, "").ban("eve")
+		l.wantRefusal(guard.Config{}, "UserClaim")
+	})
+}
+
 func TestOnlyAScriptOnSQLGuardMayLackTheClaims(t *testing.T) {
 	withSharedList(t, func(l sharedList) {
 		l.serve(namedAs("shop"), "shop").Close()

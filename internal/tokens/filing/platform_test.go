@@ -339,7 +339,8 @@ func (h *history) runScript() {
 
 	script, err := h.open(s, h.present, time.Time{})
 	hasHadDefaultName := slices.ContainsFunc(h.past, func(r release) bool { return r.lists(guard.DefaultIssuer) })
-	if s.kind == onlySecret && err != nil && hasHadDefaultName && otherClaim.MatchString(err.Error()) {
+	hasSameImport := slices.ContainsFunc(h.services, func(s *service) bool { return s.isOnSQLGuard })
+	if s.kind == onlySecret && err != nil && hasHadDefaultName && hasSameImport && otherClaim.MatchString(err.Error()) {
 		h.tally.add("limit: a script looks like a rollback")
 		s.kind = unnamed
 		script, err = h.open(s, h.present, time.Time{})

@@ -8,35 +8,45 @@ import "rescind/internal/protocol/recordfmt"
 // HasOnlyASecret reports whether e is the entry of a guard without a name and without claims.
 func (e Entry) HasOnlyASecret() bool { return e.IsUnnamed && e.Claims == [len(Claims)]string{} }
 
-// HasServedWithOnlyASecret reports whether the default name may once have been stated without any claim. A guard with
-// only a secret may then be a rollback of the API, and need not be a script.
-func (l List) HasServedWithOnlyASecret() bool {
-	name := l.hash(recordfmt.GuardIssuer)
+// HasServedLikeAScript reports whether a service may once have had only a secret, and the import of scripts. A program
+// like that may then be a rollback of that service, and need not be a script.
+//
+// Other programs never state a standard claim as a field's first value, because a missing field means the same.
+func (l List) HasServedLikeAScript() bool {
 	for field := range Claims {
-		r, _ := l.record(name, field)
-		if recordfmt.StatedValue(r) != 0 && recordfmt.StatedVersion(r) == 1 { // The claim is the field's first value.
-			return false
+		r, _ := l.record(l.hash(recordfmt.GuardIssuer), field)
+		if recordfmt.StatedVersion(r) == 1 && recordfmt.StatedValue(r) == 0 {
+			return true
 		}
 	}
-	return l.mentions(name)
+	return false
 }
 
-// DueStandardClaims returns the facts that state the standard claims which the entries replace under the default name.
-// They must be stored before the result of [Due], so that the added claims are not their fields' first values.
+// DueStandardClaims returns the facts that make [List.HasServedLikeAScript] true. A service with the import of scripts
+// states them if it has only a secret, or if the default name has had no claim until now.
 func DueStandardClaims(l List, r Recorded, entries []Entry) (facts []Fact) {
-	name, completed := l.hash(recordfmt.GuardIssuer), l.CompletedBy(r)
+	name := l.hash(recordfmt.GuardIssuer)
 	for _, e := range entries {
-		if !e.Lists(recordfmt.GuardIssuer) || !completed.mentions(name) {
+		if !e.HasOnlyASecret() && !l.CompletedBy(r).statesNoClaim(name) {
 			continue
 		}
 		for field, claim := range e.Claims {
-			_, isHeld := l.record(name, field)
-			if isAdded := claim != "" && completed.value(name, field) == 0; isAdded && !isHeld {
+			if _, isHeld := l.record(name, field); !isHeld && claim == "" {
 				facts = append(facts, Fact{Name: name, Field: field})
 			}
 		}
 	}
 	return facts
+}
+
+// statesNoClaim reports whether the name with this hash is known, and has only the standard claims.
+func (l List) statesNoClaim(name uint32) bool {
+	for field := range Claims {
+		if l.value(name, field) != 0 {
+			return false
+		}
+	}
+	return l.mentions(name)
 }
 
 // LendsName reports whether guards without a name serve under the name of another program. That is so if an entry
