@@ -80,7 +80,7 @@ const suspectBeyond = rescind.MaxClockSkew / 2
 //
 //   - The clock has jumped since most clocks last agreed with it.
 //   - The database's clock contradicts it.
-//   - No database can confirm it, and the node is new, so that a running node keeps serving.
+//   - No database can confirm it, and most clocks have never agreed with it. So a new node loses to a running one.
 //
 // database is nil unless the node has one. isSynced is the result of Core.Synced.
 func (w *wallClock) examine(database fleet.Replica, isSynced bool) {

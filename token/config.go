@@ -319,8 +319,8 @@ type VerifierConfig struct {
 	Leeway time.Duration
 
 	// MaxLifetime is the longest accepted time from iat to exp, or from now to exp if the token has no iat. 0 means
-	// DefaultMaxLifetime, or the Checker's maximum lifetime if that is shorter. A token with iat may live 5 s longer, as
-	// far as that and Leeway together stay within rescind.MaxLeeway.
+	// DefaultMaxLifetime, or the Checker's maximum lifetime if that is shorter. A token with iat may exceed it by 5 s,
+	// but the excess plus Leeway must stay within rescind.MaxLeeway.
 	//
 	// MaxLifetime must not exceed the cluster's maximum lifetime, or a token could outlive the revocation of its
 	// session or subject. NewVerifier enforces this if the Checker is a [LifetimeChecker]. An issuer whose tokens

@@ -55,8 +55,8 @@ func (t *trusted) ignores(name string, c *jws.Claims) bool {
 	return false
 }
 
-// addUnreadName also looks v up by its content if c has an ignored claim that is unreadable. Releases 0.14 and 0.15
-// have stored the logout of such a vouched token under that name.
+// addUnreadName also looks v up by its content if c has an ignored claim that is unreadable. For such a token that the
+// application has verified, releases 0.14 and 0.15 have stored the logout under that name.
 func (v *Verified) addUnreadName(parts jws.Compact, c *claims) {
 	if !slices.ContainsFunc(c.Flawed, func(f jws.FlawedClaim) bool { return !f.Flaw.Tolerable }) {
 		return

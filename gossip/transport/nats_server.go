@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// maxMoves limits the reconnections of one call of MoveTo. A load balancer that chooses among three servers at
-	// random misses the wanted one this often in one call of 650.
+	// maxMoves limits the reconnections of one call of MoveTo. If a load balancer chooses among three servers at
+	// random, about one call in 650 still misses the wanted server.
 	maxMoves = 16
 
 	// moveWithin limits the duration of MoveTo. A server that does not answer takes natsconn.DialTimeout.

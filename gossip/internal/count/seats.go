@@ -64,7 +64,7 @@ func (c *Count) seatOf(in *Input, p, source *Peer) seat {
 	if !p.Reached {
 		return c.seatOfUnreached(p, source, isCounted, isReachedBySource)
 	}
-	isDisowned := c.follows(source) && p != source && !isCounted // The source's report on itself counts nobody.
+	isDisowned := c.follows(source) && p != source && !isCounted // A source never reports itself as counted.
 	switch s := c.seats[p.Origin]; {
 	case s == noSeat && p.Member && !c.self.Member: // Without an echo, the heartbeat may date from before a freeze.
 		return candidate

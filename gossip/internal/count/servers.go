@@ -8,11 +8,13 @@ import (
 	"rescind/internal/protocol/survey"
 )
 
-// Without gossip, a peer that has stopped cannot be told from one that runs behind a split of NATS. A single server
-// cannot split, so there an absent peer is gone. With several servers, an absent peer stays a member even if it has
-// shared this replica's server, because it may have moved to another one. So that the oldest member's crash does not
-// stop a fleet of two, that member's server decides a tie: for the replicas that are connected to it, the absent
-// half is gone. Both sides try to connect to it, and if both succeed, they meet there.
+// Without gossip, a peer that has stopped looks like one that runs behind a split of NATS. A single server cannot
+// split, so there an absent peer is gone. With several servers, an absent peer stays a member even if it has shared
+// this replica's server, because it may have moved to another one.
+//
+// The crash of the older of two replicas would then stop the other. So the oldest member's server decides a tie: the
+// replicas that are connected to that server count the absent half as gone. Both halves try to connect to it. If both
+// succeed, they reach each other there.
 
 // announcedWithin is how long after a restart of NATS a peer's heartbeats may still name the former server.
 const announcedWithin = time.Second
@@ -59,8 +61,8 @@ func (s *servers) isSingle(in *Input) bool {
 	return s.current.IsAlone && !slices.ContainsFunc(in.Peers, usesAnother)
 }
 
-// isUsedBy reports whether p has last used this replica's server, perhaps before that server restarted. A former server
-// that p has gone on using has not restarted.
+// isUsedBy reports whether p has last used this replica's server, perhaps before that server restarted. If p kept using
+// a former server after this replica left it, that server is a second one, and not this one before a restart.
 func (s *servers) isUsedBy(p *Peer) bool {
 	if p.NATSServer == s.current.ID {
 		return true
@@ -69,7 +71,7 @@ func (s *servers) isUsedBy(p *Peer) bool {
 	return former.IsAlone && p.SeenAt <= former.leftAt+announcedWithin
 }
 
-// mayBeBehindSplit reports whether the absent peer p may be running at a server that this replica's one does not reach.
+// mayBeBehindSplit reports whether the absent peer p may run at a server that is cut off from this replica's server.
 func (c *Count) mayBeBehindSplit(in *Input, p *Peer) bool {
 	sharesOnlyServer := c.servers.isSingle(in) && c.servers.isUsedBy(p) && c.hasSurveyedServer()
 	return !p.Met || p.Counted && !sharesOnlyServer

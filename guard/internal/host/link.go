@@ -15,7 +15,7 @@ type Link struct {
 	// field is valid before the node has started.
 	IsFollower bool
 
-	// MayBeScript is true for the package that scripts import. A script opens without its application's claims.
+	// MayBeScript is true for package sqlguard, which scripts use. A script opens without its application's claims.
 	MayBeScript bool
 
 	// AwaitReady returns nil once the node is ready. It is nil if the node is ready from its start.

@@ -77,8 +77,8 @@ type Own interface {
 	MaxStaleness() time.Duration
 }
 
-// CheckWrapper returns an error if node embeds one of Rescind's nodes, but hides a method of [Own]. It would lose all
-// of them, and with them the bans by name and the rule of names.
+// CheckWrapper returns an error if node embeds one of Rescind's nodes, but hides a method of [Own]. Rescind would then
+// use none of those methods, which would turn off a guard's CheckUser and the check of issuer names.
 func CheckWrapper(node any) error {
 	// Only Rescind's nodes have these methods, and a wrapper is unlikely to hide both.
 	_, knowsModes := node.(interface{ HasStrictMode() bool })

@@ -69,8 +69,9 @@ func identify(conn *sql.Conn) (ofLibPQ driver.Conn, isOfPgxpool bool) {
 	return ofLibPQ, isOfPgxpool
 }
 
-// isDialedByStdlib reports whether pgx's package stdlib has dialed conn itself. It has settings only for such a
-// connection. That of OpenDB2 has none either, but ends with pgx's own Close instead of a release to a pgxpool.
+// isDialedByStdlib reports whether pgx's package stdlib has dialed conn itself, and has not taken it from a pgxpool.
+// Only a dialed connection has settings. A connection of OpenDB2 lacks them too, but its close function is pgx's own
+// Close, and not a release to a pgxpool.
 func isDialedByStdlib(conn reflect.Value) bool {
 	if settings := conn.FieldByName("connConfig"); settings.IsValid() && !settings.IsZero() {
 		return true

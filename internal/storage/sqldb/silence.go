@@ -124,9 +124,9 @@ func (l *logins) giveUpAfter(grace time.Duration) {
 }
 
 // logIn opens an extra connection in a goroutine. It calls deliver with the connection, or with the zero loan after a
-// failure. ReturnConnection ends the login at the latest.
+// failure. ReturnConnection ends the logins that are pending then.
 //
-// The error of a login is dropped, because the statement goes on to the pool, which gives the same error.
+// The error of a login is dropped, because it may hold the password. The statement then turns to the pool.
 func (c *call) logIn(deliver func(loan)) {
 	logins := &c.shared.logins
 	server := c.server.Load()

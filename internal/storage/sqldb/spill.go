@@ -75,8 +75,8 @@ func spillInAttempts(err error) (worst spill) {
 	return max(worst, spillInDestination(host.String(), database.String()))
 }
 
-// spillInDestination takes an abstract socket for a mistake, because a password that ends with an @ gives the same
-// host, and is far more common.
+// spillInDestination treats a host with an @ as a spilled password. Such a host can also name an abstract socket, but a
+// password that ends with an @ is far more common.
 func spillInDestination(host, database string) spill {
 	isPath := strings.HasPrefix(host, "/")
 	_, afterAt, hasAt := strings.Cut(database, "@")

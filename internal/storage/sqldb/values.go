@@ -19,7 +19,7 @@ func (p *Pool) withValues(ctx context.Context) context.Context {
 	return statementContext{Context: ctx, opening: p.opening}
 }
 
-// statementContext ends with the caller's context. The values of opening go before the caller's, because there is one
+// statementContext ends with the caller's context. The values of opening override the caller's, because there is one
 // list for all tenants, and one statement may serve several requests.
 type statementContext struct {
 	context.Context

@@ -50,8 +50,8 @@ var (
 // NeedsOperator reports whether err is more than a database that is slow or unreachable.
 func NeedsOperator(err error) bool { return sqldb.NeedsOperator(err) }
 
-// blameRowSecurity returns the error with which a start fails. Hidden tables look like a lost key, lost rows or missing
-// rights, whose cures would do harm or nothing.
+// blameRowSecurity replaces err, which has failed a start, if row-level security hides the tables. Hidden tables look
+// like a lost key, lost rows or missing rights, and the advice for those would be useless or harmful.
 func blameRowSecurity(ctx context.Context, db database, err error) error {
 	if !NeedsOperator(err) {
 		return err

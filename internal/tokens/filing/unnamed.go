@@ -8,8 +8,8 @@ import "rescind/internal/protocol/recordfmt"
 // HasOnlyASecret reports whether e is the entry of a guard without a name and without claims.
 func (e Entry) HasOnlyASecret() bool { return e.IsUnnamed && e.Claims == [len(Claims)]string{} }
 
-// HasServedLikeAScript reports whether a service may once have had only a secret, and the import of scripts. A program
-// like that may then be a rollback of that service, and need not be a script.
+// HasServedLikeAScript reports whether a service on sqlguard, which scripts use too, may once have had only a secret. A
+// program with those settings may then be a rollback of that service, and need not be a script.
 //
 // Other programs never state a standard claim as a field's first value, because a missing field means the same.
 func (l List) HasServedLikeAScript() bool {
@@ -22,8 +22,8 @@ func (l List) HasServedLikeAScript() bool {
 	return false
 }
 
-// DueStandardClaims returns the facts that make [List.HasServedLikeAScript] true. A service with the import of scripts
-// states them if it has only a secret, or if the default name has had no claim until now.
+// DueStandardClaims returns the facts that make [List.HasServedLikeAScript] true. A service on sqlguard records them if
+// it has only a secret, or if the default name has had no claim until now.
 func DueStandardClaims(l List, r Recorded, entries []Entry) (facts []Fact) {
 	name := l.hash(recordfmt.GuardIssuer)
 	for _, e := range entries {
