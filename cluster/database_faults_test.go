@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -249,6 +250,42 @@ func TestReplicasReadWhileTheirPoolsAreFull(t *testing.T) {
 			w.failf("the oracle has seen %+v, want exact answers", seen)
 		}
 	})
+}
+
+// The database runs, so a script or a new replica may be storing logouts that no replica reads.
+func TestAFullPoolWithoutAnExtraConnectionIsNoOutage(t *testing.T) {
+	t.Parallel()
+	for count := 1; count <= 2; count++ {
+		runInVirtualTime(t, fmt.Sprint(count, " replicas"), func(t *testing.T) {
+			w := newDatabaseWorld(t, count)
+			for _, r := range w.running() {
+				r.link.DB.SetMaxIdleConns(worldPool)
+				w.fillPool(r)
+			}
+			w.pass(time.Second)
+			for _, r := range w.running() {
+				r.release()
+			}
+			w.pass(pastTheLimit + time.Second) // The pools keep their connections, and the extra ones are closed.
+
+			for _, r := range w.running() {
+				w.fillPool(r)
+				r.link.SetFaults(sqlmodel.Faults{LoginErr: errors.New("too many connections (SQLSTATE 53300)")})
+			}
+			for _, wait := range []time.Duration{promisedLag + 500*time.Millisecond, time.Minute} {
+				time.Sleep(wait)
+				for _, r := range w.running() {
+					wantRefusing(t, r.node, "refuses a connection beyond the pool's limit")
+				}
+			}
+
+			for _, r := range w.running() {
+				r.release()
+			}
+			time.Sleep(repairedWithin)
+			wantThroughout(t, pastTheLimit, rescind.Valid, w.replicas[0].node)
+		})
+	}
 }
 
 func TestFullPoolsDoNotPreventTheRollCall(t *testing.T) {

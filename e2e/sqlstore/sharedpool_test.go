@@ -212,6 +212,9 @@ func TestReplicaTakesTurnsIfTheServerRefusesAnExtraConnection(t *testing.T) {
 	must(db.ExecContext(fixtures.PatientContext(t), "SELECT 1"))(t)
 	r.wantToWorkBeside(t, author)
 	must(db.ExecContext(fixtures.PatientContext(t), "SELECT 1"))(t)
+	if warnings := strings.Count(r.log.String(), `msg="the database refuses a connection beyond`); warnings != 1 {
+		t.Errorf("the log has %d warnings about the extra connection, want 1:\n%s", warnings, r.log.String())
+	}
 }
 
 func TestLogSaysThatThePoolWasClosedFirst(t *testing.T) {

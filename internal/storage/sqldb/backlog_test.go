@@ -29,7 +29,8 @@ func newStubborn(t *testing.T, poolSize int, takes func(string) time.Duration) (
 	db.SetMaxOpenConns(poolSize)
 	t.Cleanup(func() { db.Close() })
 	return server, func() *Pool {
-		p := New(db)
+		p := Open(db)
+		t.Cleanup(p.Release)
 		p.server.Store(&Server{IsPostgres: true})
 		return p
 	}

@@ -22,6 +22,9 @@ type primary struct {
 	open   atomic.Int64
 	limit  int64 // Unless this is 0, the server refuses more open connections than this.
 
+	refusal  atomic.Pointer[error] // Unless this is nil, each login fails with it.
+	attempts atomic.Int64          // This counts the logins, including those that fail.
+
 	// answerAsFormer and answer are how the two kinds of connection answer a statement.
 	answerAsFormer, answer func(context.Context) error
 }
@@ -33,7 +36,13 @@ type connection struct {
 	isBad  bool
 }
 
+func (p *primary) refuse(err error) { p.refusal.Store(&err) }
+
 func (p *primary) Connect(context.Context) (driver.Conn, error) {
+	p.attempts.Add(1)
+	if refusal := p.refusal.Load(); refusal != nil {
+		return nil, *refusal
+	}
 	if open := p.open.Add(1); p.limit > 0 && open > p.limit {
 		p.open.Add(-1)
 		return nil, errors.New("too many connections (SQLSTATE 53300)")
@@ -90,7 +99,8 @@ func afterFailover(t *testing.T, server *primary, idle int) *Pool {
 		defer conn.Close()
 	}
 	server.former.Store(int64(idle))
-	p := New(db)
+	p := Open(db)
+	t.Cleanup(p.Release)
 	p.server.Store(&Server{IsPostgres: true})
 	return p
 }

@@ -49,7 +49,7 @@ func (p *connections) connector() driver.Connector {
 // It is the zero Value if this version of pgx has other fields.
 func (p *pgxpool) bypass(pooled reflect.Value) reflect.Value {
 	pool := reflect.ValueOf(p.pool)
-	config := unlocked(fieldOf(pool, "config"))
+	config := pool.MethodByName("Config").Call(nil)[0] // This is a deep copy, which BeforeConnect may change.
 	direct := reflect.New(pooled.Type()).Elem()
 	set := func(name string, value reflect.Value) bool {
 		field := unlocked(direct.FieldByName(name))
@@ -64,9 +64,14 @@ func (p *pgxpool) bypass(pooled reflect.Value) reflect.Value {
 		return field.Kind() == reflect.Func && set(name, chainHooks(field.Type(), config, hooks))
 	}
 
+	prepare := "PrepareConn"
+	if hook := fieldOf(config, prepare); !hook.IsValid() || hook.IsZero() {
+		prepare = "BeforeAcquire"
+	}
+
 	hasSettings := set("ConnConfig", reflect.Indirect(fieldOf(config, "ConnConfig")))
 	hasHooks := setHooks("BeforeConnect", "BeforeConnect") &&
-		setHooks("AfterConnect", "AfterConnect", "PrepareConn", "BeforeAcquire") &&
+		setHooks("AfterConnect", "AfterConnect", prepare) &&
 		setHooks("ResetSession")
 	dials := !direct.FieldByName("connect").IsValid() || // Earlier versions of pgx dial with ConnConfig.
 		set("connect", unlocked(fieldOf(pool, "connect")))

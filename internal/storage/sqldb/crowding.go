@@ -1,18 +1,24 @@
 package sqldb
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // A replica must not keep the pool's last connection, because a migration tool may hold all the others for good. Nor
 // can it lend its connection to a query that waits, because nothing shows whether that query will ever return it. So
 // while the pool is crowded, the replica keeps an extra connection instead, which does not count towards the pool's
 // limit. If the server refuses that one, the replica keeps none, and takes turns with the application.
+// A wait for the full pool then fails with errNoExtra, so that the replica does not take it for an outage.
 
 const (
 	// extraFor is how long an extra connection is kept after the pool was last crowded.
 	extraFor = 10 * time.Second
 
-	// retryExtraAfter is the least time between two attempts to open an extra connection for a crowded pool.
-	retryExtraAfter = time.Second
+	// retryExtraAfter is the least time between two attempts to open an extra connection for a crowded pool. Each
+	// refusal in a row doubles that time, up to maxRetryExtraAfter.
+	retryExtraAfter    = time.Second
+	maxRetryExtraAfter = 8 * time.Second
 )
 
 // usage counts the connections of a pool. A limit of 0 means none. Connections that are being opened are in use.
@@ -41,6 +47,10 @@ func (p *connections) noteCrowding(k *keeper) (isCrowded bool) {
 	if isCrowded {
 		k.mu.Lock()
 		defer k.mu.Unlock()
+		// A refusal says nothing about a later crowding, or after a silence has brought an extra connection.
+		if isOutdated := !k.wantsExtraLocked() || k.extras.Load() > 0; isOutdated && k.refusal != nil {
+			k.refusal, k.pause = nil, 0
+		}
 		k.crowdedAt = time.Now()
 	}
 	return isCrowded
@@ -49,8 +59,10 @@ func (p *connections) noteCrowding(k *keeper) (isCrowded bool) {
 func (k *keeper) wantsExtra() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return time.Since(k.crowdedAt) < extraFor
+	return k.wantsExtraLocked()
 }
+
+func (k *keeper) wantsExtraLocked() bool { return time.Since(k.crowdedAt) < extraFor }
 
 // hasExtra reports whether an extra connection is open, or is about to be. A proxy that is full may let its login hang.
 func (k *keeper) hasExtra() bool {
@@ -64,8 +76,8 @@ func (k *keeper) hasExtra() bool {
 func (k *keeper) beginOpening() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	isMissing := time.Since(k.crowdedAt) < extraFor && k.extras.Load() == 0
-	if !isMissing || k.isOpening || time.Since(k.triedAt) < retryExtraAfter {
+	isMissing := k.wantsExtraLocked() && k.extras.Load() == 0
+	if !isMissing || k.isOpening || time.Since(k.triedAt) < k.pause {
 		return false
 	}
 	k.isOpening = true
@@ -73,19 +85,46 @@ func (k *keeper) beginOpening() bool {
 	return true
 }
 
-func (k *keeper) endOpening() {
+// endOpening takes the attempt's result of refusalOf. It reports whether that is this keeper's first refusal.
+func (k *keeper) endOpening(refusal error) (isFirstRefusal bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.isOpening = false
+	k.refusal = refusal
+	if refusal == nil {
+		k.pause = retryExtraAfter
+		return false
+	}
+
+	k.pause = min(max(2*k.pause, retryExtraAfter), maxRetryExtraAfter)
+	isFirstRefusal = !k.wasRefused
+	k.wasRefused = true
+	return isFirstRefusal
+}
+
+// whyNoExtra returns errNoExtra with its cause if the server has refused the extra connection, and otherwise nil.
+func (p *connections) whyNoExtra() error {
+	k := p.keeper.Load()
+	if k == nil {
+		return nil
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.refusal == nil {
+		return nil
+	}
+	return fmt.Errorf("%w (%v)", errNoExtra, k.refusal)
 }
 
 // avoidCrowding begins to open an extra connection, if one is due. It reports whether the pool is crowded.
 func (c *call) avoidCrowding(k *keeper) (isCrowded bool) {
 	isCrowded = c.noteCrowding(k)
-	deliver := func(extra loan) {
-		defer k.endOpening()
+	deliver := func(extra loan, refusal error) {
 		if extra.conn != nil {
 			c.offer(extra)
+		}
+		if isFirstRefusal := k.endOpening(refusal); isFirstRefusal {
+			c.log.Warn(string(errNoExtra), "error", refusal)
 		}
 	}
 	if k.beginOpening() {
@@ -106,9 +145,13 @@ func (p *connections) offer(extra loan) {
 //
 // With an extra connection, the replica neither queues at the pool nor makes the application queue. database/sql logs
 // in without a deadline for whoever waits in its queue, so a frozen server would keep that place after a failover.
-func (k *keeper) mayUse(pool usage) bool {
-	if k.extras.Load() > 0 {
-		return pool.hasFree(2)
+//
+// The exception is a read that has waited behind a write, which a lock may hold up for longer than a lease lasts. That
+// read may take the pool's last place.
+func (c *call) mayUse(k *keeper, pool usage, hasWaited bool) bool {
+	if k.extras.Load() == 0 {
+		return !pool.isFull() || !k.hasExtra()
 	}
-	return !pool.isFull() || !k.hasExtra()
+	isBehindWrite := hasWaited && !c.isWrite && k.extraWrites.Load() > 0
+	return pool.hasFree(2) || (isBehindWrite && !pool.isFull())
 }

@@ -88,7 +88,7 @@ func (p *Pool) Server(ctx context.Context) (*Server, error) {
 		return s, nil
 	}
 	var found *Server
-	err := p.use(p.withValues(ctx), &p.firstContact, func(c *call) (err error) {
+	err := p.use(p.withValues(ctx), &p.firstContact, false, func(c *call) (err error) {
 		found, err = askServer(c)
 		return err
 	})

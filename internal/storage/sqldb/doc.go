@@ -2,7 +2,8 @@
 // driver, keeps at most one idle connection, changes no session state, and never closes or reconfigures the pool.
 //
 // It opens connections beside the pool in two cases. A replica keeps one there while the application needs the whole
-// pool. And while the database is silent, statements log in there, so that the pool's places stay free.
+// pool. And while the database is silent, statements log in there, so that the pool's places stay free. Those
+// logins belong to the Pools that [Open] has returned, and end when the last of them is released.
 //
 // # Guarantees
 //

@@ -5,19 +5,22 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
+var quiet = slog.New(slog.DiscardHandler)
+
 // keeping returns the Pool of a replica that has just sent a statement.
 func keeping(t *testing.T, db *sql.DB) *Pool {
 	t.Helper()
-	p := New(db)
+	p := Open(db)
 	p.server.Store(&Server{IsPostgres: true})
-	p.KeepConnection()
-	t.Cleanup(p.ReturnConnection)
+	p.KeepConnection(quiet)
+	t.Cleanup(p.Release)
 	mustWrite(t, p)
 	return p
 }
@@ -81,15 +84,16 @@ func TestTheLastReplicaReturnsTheKeptConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, _ := poolOfSize(t, 2)
 		first, last := keeping(t, db), keeping(t, db)
-		first.KeepConnection() // A repeat changes nothing.
+		first.KeepConnection(quiet) // A repeat changes nothing.
 		if got := New(db).Stats().InUse; got != 0 {
 			t.Errorf("the pool's other users count %d busy connections, want 0", got)
 		}
 
-		first.ReturnConnection()
+		first.Release()
 		wantInUse(t, db, 1)
-		last.ReturnConnection()
+		last.Release()
 		wantInUse(t, db, 0)
+		last.KeepConnection(quiet) // A start may end after Close.
 		mustWrite(t, last)
 		wantInUse(t, db, 0)
 	})
@@ -241,7 +245,7 @@ func TestAPoolThatIsFullOnlyAtFirstGetsAKeptConnection(t *testing.T) {
 		if open := server.open.Load(); open != 3 {
 			t.Errorf("the server has %d connections, want the pool's 2 and an extra one", open)
 		}
-		p.ReturnConnection()
+		p.Release()
 		if open := server.open.Load(); open != 2 {
 			t.Errorf("the server has %d connections after the replica's end, want 2", open)
 		}

@@ -2,6 +2,8 @@ package sqldb
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -68,15 +70,59 @@ func (s *silence) claimLogin(kind *patience) (wait time.Duration) {
 	return 0
 }
 
-// logins tracks the logins of extra connections for one *sql.DB.
+// logins tracks the logins of extra connections for one *sql.DB. Its owners are the open Pools. Without an owner, no
+// login and no silence begins, because nobody would end it.
 type logins struct {
 	silence atomic.Pointer[silence] // The pointer is nil while the database answers.
 
-	mu      sync.Mutex // mu guards pending.
-	pending map[context.Context]context.CancelFunc
+	mu      sync.Mutex // mu guards these fields.
+	owners  int
+	pending map[*login]bool
+}
+
+// login is the goroutine that opens one extra connection.
+type login struct {
+	cancel context.CancelFunc
+	ended  chan struct{}
+}
+
+func (l *logins) addOwner() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.owners++
+}
+
+// removeOwner ends the pending logins if no owner remains, and waits for them. It waits only for watchEvery, because
+// lib/pq cannot be interrupted while it logs in. Such a login closes its connection when the driver returns.
+func (l *logins) removeOwner() {
+	var orphans []*login
+	l.mu.Lock()
+	l.owners--
+	if l.owners == 0 {
+		orphans = slices.Collect(maps.Keys(l.pending))
+		l.endSilence()
+	}
+	l.mu.Unlock()
+
+	for _, orphan := range orphans {
+		orphan.cancel()
+	}
+	timeout := time.After(watchEvery)
+	for _, orphan := range orphans {
+		select {
+		case <-orphan.ended:
+		case <-timeout:
+			return
+		}
+	}
 }
 
 func (l *logins) beginSilence() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.owners == 0 {
+		return
+	}
 	l.silence.CompareAndSwap(nil, &silence{
 		began: time.Now(), ended: make(chan struct{}), attempted: map[*patience]bool{},
 	})
@@ -88,63 +134,64 @@ func (l *logins) endSilence() {
 	}
 }
 
-// add returns the context of a new login. The caller must remove it.
-func (l *logins) add(values context.Context, isPostgres bool) context.Context {
+// start runs work in a goroutine, with a context that has the given values. It does nothing if there is no owner.
+func (l *logins) start(values context.Context, isPostgres bool, work func(context.Context)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.owners == 0 {
+		return
+	}
+
 	ctx, cancel := context.WithCancel(context.WithoutCancel(values))
 	if isPostgres || len(l.pending) >= maxLogins {
 		time.AfterFunc(loginGrace, cancel)
 	}
+	started := &login{cancel: cancel, ended: make(chan struct{})}
 	if l.pending == nil {
-		l.pending = map[context.Context]context.CancelFunc{}
+		l.pending = map[*login]bool{}
 	}
-	l.pending[ctx] = cancel
-	return ctx
-}
-
-func (l *logins) remove(ctx context.Context) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.pending[ctx]()
-	delete(l.pending, ctx)
-}
-
-// giveUpAfter ends the logins that are pending now, unless they end by themselves in time.
-func (l *logins) giveUpAfter(grace time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, cancel := range l.pending {
-		if grace == 0 {
-			cancel()
-		} else {
-			time.AfterFunc(grace, cancel)
-		}
-	}
-}
-
-// logIn opens an extra connection in a goroutine. It calls deliver with the connection, or with the zero loan after a
-// failure. ReturnConnection ends the logins that are pending then.
-//
-// The error of a login is dropped, because it may hold the password. The statement then turns to the pool.
-func (c *call) logIn(deliver func(loan)) {
-	logins := &c.shared.logins
-	server := c.server.Load()
-	login := logins.add(c.wanted, server != nil && server.IsPostgres)
+	l.pending[started] = true
 
 	go func() {
+		defer close(started.ended)
+		defer cancel()
+		work(ctx)
+
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.pending, started)
+	}()
+}
+
+// limitPending ends the logins that are pending now, unless they end by themselves within loginGrace.
+func (l *logins) limitPending() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for pending := range l.pending {
+		time.AfterFunc(loginGrace, pending.cancel)
+	}
+}
+
+// logIn opens an extra connection in a goroutine, unless the last owner has gone. It calls deliver with the connection,
+// or after a failure with the zero loan and the result of refusalOf.
+//
+// A login that is refused, or fails quickly, ends the silence. Statements then get their errors from the pool.
+func (c *call) logIn(deliver func(_ loan, refusal error)) {
+	logins := &c.shared.logins
+	server := c.server.Load()
+	logins.start(c.wanted, server != nil && server.IsPostgres, func(ctx context.Context) {
 		began := time.Now()
-		extra, err := c.openExtra(login)
-		logins.remove(login)
-		deliver(extra)
+		extra, err := c.openExtra(ctx)
+		refusal := refusalOf(err)
+		deliver(extra, refusal)
 
 		if err == nil {
-			logins.giveUpAfter(loginGrace)
+			logins.limitPending()
 		}
-		if isRefused := time.Since(began) < firstPatience; err == nil || isRefused {
+		if isQuick := time.Since(began) < firstPatience; err == nil || refusal != nil || isQuick {
 			logins.endSilence()
 		}
-	}()
+	})
 }
 
 // awaitAnswer waits while the database is silent. It returns the connection if its own login ends the silence, and
@@ -158,7 +205,7 @@ func (c *call) awaitAnswer(ctx context.Context) (loan, error) {
 	opened := make(chan loan)
 	left := make(chan struct{})
 	defer close(left)
-	deliver := func(extra loan) {
+	deliver := func(extra loan, _ error) {
 		if extra.conn == nil {
 			return
 		}

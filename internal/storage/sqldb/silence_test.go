@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -27,9 +28,9 @@ func newFreezable(t *testing.T) (*freezable, *Pool) {
 	db := sql.OpenDB(server)
 	db.SetMaxOpenConns(4)
 	t.Cleanup(func() { db.Close() })
-	p := New(db)
-	p.KeepConnection()
-	t.Cleanup(p.ReturnConnection)
+	p := Open(db)
+	p.KeepConnection(quiet)
+	t.Cleanup(p.Release)
 	if err := ping(t.Context(), p, new(patience)); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +65,7 @@ func (s *freezable) thaw() { close(*s.thawed.Swap(nil)) }
 func (s *freezable) failOver() { s.thawed.Store(nil) }
 
 func ping(ctx context.Context, p *Pool, kind *patience) error {
-	return p.use(ctx, kind, func(c *call) error {
+	return p.use(ctx, kind, false, func(c *call) error {
 		_, err := c.exec("SELECT", nil)
 		return err
 	})
@@ -178,20 +179,73 @@ func TestASlowLoginGetsThrough(t *testing.T) {
 	})
 }
 
-func TestClosingEndsTheLoginsThatHang(t *testing.T) {
+// timeOutTwice begins a silence, and a login in it.
+func timeOutTwice(t *testing.T, p *Pool) {
+	t.Helper()
+	for range 2 {
+		if err := ping(t.Context(), p, new(patience)); err == nil {
+			t.Fatal("a frozen server answers")
+		}
+	}
+}
+
+func TestTheLastReleaseEndsTheLoginsThatHang(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server, p := newFreezable(t)
-		server.freeze()
-		for range 2 {
-			if err := ping(t.Context(), p, new(patience)); err == nil {
-				t.Fatal("a frozen server answers")
+		server, first := newFreezable(t)
+		last := Open(first.db)
+		wantHanging := func(when string, want int64) {
+			t.Helper()
+			if got := server.hanging.Load(); got != want {
+				t.Errorf("%d logins hang %s, want %d", got, when, want)
 			}
 		}
+		server.freeze()
+		timeOutTwice(t, first)
 
-		p.ReturnConnection()
+		first.Release()
+		first.Release()
+		wantHanging("while a Pool is open", 1)
+		last.Release()
+		wantHanging("after the last release", 0)
+
+		sessions := New(first.db)
+		timeOutTwice(t, sessions)
+		late := &call{connections: &sessions.connections, wanted: t.Context()}
+		late.logIn(func(loan, error) {})
 		synctest.Wait()
-		if hanging := server.hanging.Load(); hanging > 0 {
-			t.Errorf("%d logins still hang", hanging)
+		wantHanging("without an owner", 0)
+
+		if sessions.shared.logins.silence.Load() != nil {
+			t.Error("a silence lasts that no login can end")
+		}
+	})
+}
+
+// uninterruptible ignores the context of a login, as lib/pq does.
+type uninterruptible struct{ *freezable }
+
+func (s uninterruptible) Connect(context.Context) (driver.Conn, error) {
+	return s.freezable.Connect(context.Background())
+}
+
+func TestALoginThatIgnoresItsContextDoesNotHoldUpARelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := new(freezable)
+		server.freeze()
+		db := sql.OpenDB(uninterruptible{server})
+		p := Open(db)
+		timeOutTwice(t, p)
+
+		began := time.Now()
+		p.Release()
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the release takes %v", took)
+		}
+		db.Close()
+		server.thaw()
+		synctest.Wait()
+		if open := server.open.Load(); open > 0 {
+			t.Errorf("%d late connections stay open", open)
 		}
 	})
 }
@@ -242,5 +296,22 @@ func TestACrowdedPoolIsUsedIfOnlyLoginsHang(t *testing.T) {
 		if took := time.Since(began); took > 2*doubtAfter {
 			t.Errorf("after a timeout, a statement succeeds only after %v", took)
 		}
+	})
+}
+
+func TestASlowRefusalIsNoOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, p := newFreezable(t)
+		server.loginTakes = 3 * time.Second
+		server.refuse(errors.New("password authentication failed (SQLSTATE 28P01)"))
+		server.former.Store(server.dials.Load())
+
+		kind := new(patience)
+		for range 3 {
+			if errors.Is(ping(t.Context(), p, kind), errLogin) {
+				return
+			}
+		}
+		t.Error("no statement reports the refusal")
 	})
 }

@@ -21,6 +21,7 @@ func Inspect(
 	ctx context.Context, db *sql.DB, cluster string, givenKey []byte, now func() time.Time,
 ) ([]byte, []Settings, error) {
 	p := newPool(db, cluster)
+	defer p.Release()
 	for retries := 0; ; retries++ {
 		key, settings, err := p.inspect(ctx, givenKey, now)
 		if !errors.Is(err, sqldb.ErrNoAnswer) || retries == visitorRetries {
@@ -32,6 +33,7 @@ func Inspect(
 // InspectKey is like Inspect, for a command that needs only the key.
 func InspectKey(ctx context.Context, db *sql.DB, cluster string, givenKey []byte) ([]byte, error) {
 	p := newPool(db, cluster)
+	defer p.Release()
 	for retries := 0; ; retries++ {
 		found, err := p.findList(ctx, givenKey)
 		if !errors.Is(err, sqldb.ErrNoAnswer) || retries == visitorRetries {

@@ -39,6 +39,7 @@ const errNeedsKey = sqldb.Unfit("the database does not hold this list's key, so 
 // may have lost, before it draws a key or concludes that the list needs a given one.
 func FetchKey(ctx context.Context, db *sql.DB, cluster string, isUnnamed bool, log *slog.Logger) (Setup, error) {
 	s := keySearch{db: newPool(db, cluster), log: log, setup: Setup{IsUnnamed: isUnnamed}}
+	defer s.db.Release()
 	pauses := retry.Backoff(readEvery/4, maxPause)
 	failures := 0
 	var cause error // This is the result of the latest step that ctx has not cut short.

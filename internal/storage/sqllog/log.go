@@ -212,8 +212,8 @@ const briefOutage = 10 * time.Second
 // maxPause is the longest pause before a retry. A starting replica relies on it being well below Config.EmptyWait.
 const maxPause = time.Second
 
-// Close aborts the calls in progress, deletes this replica's registration, and returns its connection to the pool. It
-// may be called more than once.
+// Close aborts the calls in progress, deletes this replica's registration, returns its connection to the pool, and ends
+// its logins. It may be called more than once.
 func (l *Log) Close() error {
 	l.closing.Do(func() {
 		l.close(durable.ErrClosed)
@@ -221,7 +221,7 @@ func (l *Log) Close() error {
 		if l.cluster.Load() != nil && !l.cfg.IsVisitor {
 			l.Registry.unregister()
 		}
-		l.db.ReturnConnection()
+		l.db.Release()
 	})
 	return nil
 }

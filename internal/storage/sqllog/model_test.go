@@ -223,8 +223,8 @@ func (*node) UnsafeSetting(context.Context) (string, error)                     
 func (*node) Lag() error                                                              { return nil }
 func (*node) publications(context.Context) string                                     { return "" }
 func (*node) checkSubscriber(context.Context, *publisherSighting, *slog.Logger) error { return nil }
-func (*node) KeepConnection()                                                         {}
-func (*node) ReturnConnection()                                                       {}
+func (*node) KeepConnection(*slog.Logger)                                             {}
+func (*node) Release()                                                                {}
 func (*node) ExplainDelay() error                                                     { return sqldb.ErrNoAnswer }
 
 func (n *node) Merge(records []rescind.Record, isCopy bool) {

@@ -127,6 +127,9 @@ func (l *Log) Refusal() error {
 			return f.cause
 		}
 	}
+	if err := l.db.ExplainDelay(); NeedsOperator(err) { // A read that waits for a full pool fails too late to say so.
+		return err
+	}
 	return nil
 }
 

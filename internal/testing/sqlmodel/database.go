@@ -58,6 +58,7 @@ type Faults struct {
 	IsDown   bool          // Each statement fails.
 	Err      error         // Each statement fails with this error, unless it is nil.
 	IsSilent bool          // No statement takes effect or gets an answer.
+	LoginErr error         // Each new connection fails with this error, unless it is nil.
 }
 
 // Connect returns a new Client, whose pool is closed when the test ends. With testing/synctest, call it in the bubble.

@@ -10,9 +10,16 @@ import (
 // connection makes a Client a driver of database/sql. It has no state, so it is its own connector.
 type connection struct{ client *Client }
 
-func (c connection) Connect(context.Context) (driver.Conn, error) { return c, nil }
-func (c connection) Open(string) (driver.Conn, error)             { return c, nil }
-func (c connection) Driver() driver.Driver                        { return c }
+func (c connection) Connect(context.Context) (_ driver.Conn, err error) {
+	c.client.database.Change(func(*Tables) { err = c.client.faults.LoginErr })
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+func (c connection) Open(string) (driver.Conn, error) { return c, nil }
+func (c connection) Driver() driver.Driver            { return c }
 
 func (connection) Prepare(string) (driver.Stmt, error) { return nil, errors.ErrUnsupported }
 func (connection) Begin() (driver.Tx, error)           { return nil, errors.ErrUnsupported }
