@@ -117,6 +117,25 @@ func TestLingeringWritesDoNotOutnumberThePool(t *testing.T) {
 	}
 }
 
+func TestAnExtraConnectionAddsNoWriteToAPoolThatIsFullOfWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, newPool := newStubborn(t, 2, func(string) time.Duration { return time.Hour })
+		p := newPool()
+		var clients sync.WaitGroup
+		for i, table := range allTables[:3] {
+			if i == 2 {
+				p.shared.logins.beginSilence()
+			}
+			clients.Go(func() { _, _ = p.Exec(t.Context(), SQL{Postgres: "UPDATE " + table}) })
+			synctest.Wait()
+		}
+		clients.Wait()
+		if got := server.count("UPDATE"); got != 2 {
+			t.Errorf("%d writes linger, want 2", got)
+		}
+	})
+}
+
 func TestBlockedTableDoesNotHoldBackOthers(t *testing.T) {
 	for _, size := range []int{2, 3, 10} {
 		synctest.Test(t, func(t *testing.T) {
