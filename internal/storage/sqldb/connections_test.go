@@ -207,3 +207,50 @@ func TestContextThatEndsDuringACommitIsNoFailure(t *testing.T) {
 		}
 	})
 }
+
+func TestOneTimeoutRemovesAllSilentConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &primary{answerAsFormer: after(time.Hour)}
+		p := afterFailover(t, server, 5)
+		if err := ping(t.Context(), p, new(patience)); !errors.Is(err, ErrNoAnswer) {
+			t.Fatalf("the statement ends with %v", err)
+		}
+		if open := server.open.Load(); open > 0 {
+			t.Errorf("%d silent connections remain", open)
+		}
+	})
+}
+
+// pgxCounts has the methods of a pgxpool, and of its statistics.
+type pgxCounts struct{ total, idle int32 }
+
+func (c pgxCounts) Stat() pgxCounts   { return c }
+func (c pgxCounts) TotalConns() int32 { return c.total }
+func (c pgxCounts) IdleConns() int32  { return c.idle }
+
+func TestASweepSeesTheIdleConnectionsOfAPgxpool(t *testing.T) {
+	db, _ := poolOfSize(t, 0)
+	p := New(db)
+	for idle := range int32(2) {
+		p.native = &pgxpool{pool: pgxCounts{total: 2, idle: idle}, size: 4}
+		if got := p.hasIdle(); got != (idle > 0) {
+			t.Errorf("with %d idle connections, hasIdle returns %v", idle, got)
+		}
+	}
+}
+
+func TestStatementsGetTheValuesOfTheOpeningContext(t *testing.T) {
+	type tenant struct{}
+	var got any
+	p := afterFailover(t, &primary{answer: func(ctx context.Context) error {
+		got = ctx.Value(tenant{})
+		return nil
+	}}, 0)
+	opening, cancel := context.WithCancel(context.WithValue(t.Context(), tenant{}, "a"))
+	p.KeepValuesOf(opening)
+	cancel()
+
+	if mustWrite(t, p); got != "a" {
+		t.Errorf("the driver gets the tenant %v, want a", got)
+	}
+}

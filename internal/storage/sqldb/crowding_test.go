@@ -147,3 +147,17 @@ func TestAnOldRefusalDoesNotHideAnOutage(t *testing.T) {
 		}
 	})
 }
+
+func TestAStatementThatWaitsForTheFullPoolTakesALateExtraConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, p := newFreezable(t)
+		hold(t, p.db, 3)
+		server.loginTakes = retryExtraAfter + readEvery*2
+		pingUntilAnswered(t, p, new(patience), time.Hour) // This returns the kept connection.
+		hold(t, p.db, 1)
+
+		if err := ping(t.Context(), p, new(patience)); err != nil {
+			t.Errorf("the statement fails: %v", err)
+		}
+	})
+}
