@@ -161,3 +161,16 @@ func TestAStatementThatWaitsForTheFullPoolTakesALateExtraConnection(t *testing.T
 		}
 	})
 }
+
+func TestALoginThatReachesNoServerIsRetriedEverySecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, server := poolOfSize(t, 2)
+		p := keeping(t, db)
+		hold(t, db, 1)
+		server.refuse(errors.New("dial tcp: connection refused"))
+		keepSending(t, p, 10*time.Second)
+		if failed := server.attempts.Load() - 2; failed < 8 || failed > 10 {
+			t.Errorf("the replica has tried %d logins in 10 s", failed)
+		}
+	})
+}
