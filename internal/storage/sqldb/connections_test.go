@@ -66,6 +66,12 @@ func (c *connection) QueryContext(ctx context.Context, text string, _ []driver.N
 	return new(number), err
 }
 
+func (c *connection) Prepare(string) (driver.Stmt, error) { return prepared{}, nil }
+
+type prepared struct{ driver.Stmt }
+
+func (prepared) Close() error { return nil }
+
 func (c *connection) IsValid() bool { return !c.isBad }
 
 func (c *connection) Close() error {

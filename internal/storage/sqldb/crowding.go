@@ -1,21 +1,30 @@
 package sqldb
 
 import (
+	"context"
+	"database/sql"
 	"fmt"
 	"time"
 )
 
-// A replica must not keep the pool's last connection, because a migration tool may hold all the others for good. Nor
-// can it lend its connection to a query that waits, because nothing shows whether that query will ever return it. So
-// while the pool is crowded, the replica keeps an extra connection instead, which does not count towards the pool's
-// limit. If the server refuses that one, the replica keeps none, and takes turns with the application.
-// A wait for the full pool then fails with errNoExtra, so that the replica does not take it for an outage.
+// A pool is crowded if other users hold all its connections but the replica's. That has two causes.
+//
+// A busy pool passes its connections from query to query, so the application makes progress. The replica then keeps its
+// connection, and opens no other: the server may have just enough places for the pools, and would refuse their logins.
+//
+// In a stuck pool, no connection changes hands, as when a migration tool holds them. The replica must then return the
+// pool's last connection, and cannot expect to get it back. So it keeps an extra connection instead, which does not
+// count towards the pool's limit. If the server refuses that one, the replica keeps none, and takes turns with the
+// application. A wait for the full pool then fails with errNoExtra, so that the replica does not take it for an outage.
 
 const (
-	// extraFor is how long an extra connection is kept after the pool was last crowded.
-	extraFor = 10 * time.Second
+	// stuckAfter is how long a full pool must stand still before it counts as stuck.
+	stuckAfter = time.Second
 
-	// retryExtraAfter is the least time between two attempts to open an extra connection for a crowded pool. Each
+	// examineEvery limits how often the pool's connections are examined, because that holds the pool's mutex.
+	examineEvery = 100 * time.Millisecond
+
+	// retryExtraAfter is the least time between two attempts to open an extra connection for a stuck pool. Each
 	// refusal in a row doubles that time, up to maxRetryExtraAfter.
 	retryExtraAfter    = time.Second
 	maxRetryExtraAfter = 8 * time.Second
@@ -31,38 +40,54 @@ func (u usage) isFull() bool { return !u.hasFree(1) }
 // usage returns the counts of the pool that has the lower limit, which may be a pgxpool.
 func (p *connections) usage() usage {
 	stats := p.db.Stats()
-	hasOwnLimit := stats.MaxOpenConnections > 0
-	if p.native != nil && (!hasOwnLimit || p.native.size <= stats.MaxOpenConnections) {
+	if p.isLimitedByPgxpool(stats) {
 		return p.native.usage()
 	}
 	return usage{limit: stats.MaxOpenConnections, open: stats.OpenConnections, inUse: stats.InUse}
 }
 
-// noteCrowding reports whether the pool is crowded: it has opened all its connections, and other users than the
-// replicas hold all of them, or all but one. An extra connection then takes no place at the server that the pool needs.
-func (p *connections) noteCrowding(k *keeper) (isCrowded bool) {
-	pool := p.usage()
-	ofOthers := pool.inUse - int(k.borrowed.Load())
-	isCrowded = pool.limit > 1 && pool.open >= pool.limit && ofOthers >= pool.limit-1
-	if isCrowded {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		// A refusal says nothing about a later crowding, or after a silence has brought an extra connection.
-		if isOutdated := !k.wantsExtraLocked() || k.extras.Load() > 0; isOutdated && k.refusal != nil {
-			k.refusal, k.pause = nil, 0
-		}
-		k.crowdedAt = time.Now()
-	}
-	return isCrowded
+func (p *connections) isLimitedByPgxpool(stats sql.DBStats) bool {
+	hasOwnLimit := stats.MaxOpenConnections > 0
+	return p.native != nil && (!hasOwnLimit || p.native.size <= stats.MaxOpenConnections)
 }
 
-func (k *keeper) wantsExtra() bool {
+// isCrowded reports whether other users than the replicas hold all connections of the pool, or all but one.
+func (k *keeper) isCrowded(pool usage) bool {
+	return pool.limit > 1 && pool.inUse-int(k.borrowed.Load()) >= pool.limit-1
+}
+
+// isStuck reports whether the pool is stuck. It becomes stuck when it has been full for stuckAfter, and no connection
+// has moved in that time. It stays stuck until a second connection moves, because the application's queries move the
+// one that the replica has returned.
+func (p *connections) isStuck(k *keeper) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.wantsExtraLocked()
+	if time.Since(k.examinedAt) < examineEvery {
+		return k.wasStuck
+	}
+	k.examinedAt = time.Now()
+
+	pool := p.usage()
+	if !pool.isFull() {
+		k.fullSince = time.Time{}
+	} else if k.fullSince.IsZero() {
+		k.fullSince = k.examinedAt
+	}
+
+	switch {
+	case !k.isCrowded(pool):
+		k.wasStuck = false
+	case k.wasStuck:
+		k.wasStuck = pool.inUse-p.countMoving() >= pool.limit-1
+	default:
+		hasStayedFull := pool.isFull() && time.Since(k.fullSince) >= stuckAfter
+		k.wasStuck = hasStayedFull && p.countMoving() == 0
+	}
+	return k.wasStuck
 }
 
-func (k *keeper) wantsExtraLocked() bool { return time.Since(k.crowdedAt) < extraFor }
+// mustHoldOn reports whether a replica that gave up its connection could not simply take another one from the pool.
+func (p *connections) mustHoldOn(k *keeper) bool { return p.isStuck(k) || p.usage().isFull() }
 
 // hasExtra reports whether an extra connection is open, or is about to be. A proxy that is full may let its login hang.
 func (k *keeper) hasExtra() bool {
@@ -76,8 +101,7 @@ func (k *keeper) hasExtra() bool {
 func (k *keeper) beginOpening() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	isMissing := k.wantsExtraLocked() && k.extras.Load() == 0
-	if !isMissing || k.isOpening || time.Since(k.triedAt) < k.pause {
+	if k.extras.Load() > 0 || k.isOpening || time.Since(k.triedAt) < k.pause {
 		return false
 	}
 	k.isOpening = true
@@ -102,6 +126,15 @@ func (k *keeper) endOpening(refusal error) (isFirstRefusal bool) {
 	return isFirstRefusal
 }
 
+// forgetRefusal is called when the replica has a connection again. A refusal says nothing about a later wait.
+func (k *keeper) forgetRefusal() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.refusal != nil {
+		k.refusal, k.pause = nil, 0
+	}
+}
+
 // whyNoExtra returns errNoExtra with its cause if the server has refused the extra connection, and otherwise nil.
 func (p *connections) whyNoExtra() error {
 	k := p.keeper.Load()
@@ -116,9 +149,16 @@ func (p *connections) whyNoExtra() error {
 	return fmt.Errorf("%w (%v)", errNoExtra, k.refusal)
 }
 
-// avoidCrowding begins to open an extra connection, if one is due. It reports whether the pool is crowded.
-func (c *call) avoidCrowding(k *keeper) (isCrowded bool) {
-	isCrowded = c.noteCrowding(k)
+// followPool begins to open an extra connection if the pool is stuck, and to replace that connection if the pool is
+// busy. It reports whether the pool is stuck.
+func (c *call) followPool(k *keeper) (isStuck bool) {
+	if !c.isStuck(k) {
+		if k.extras.Load() > 0 && c.usage().isFull() {
+			c.rejoin(k)
+		}
+		return false
+	}
+
 	deliver := func(extra loan, refusal error) {
 		if extra.conn != nil {
 			c.offer(extra)
@@ -127,16 +167,36 @@ func (c *call) avoidCrowding(k *keeper) (isCrowded bool) {
 			c.log.Warn(string(errNoExtra), "error", refusal)
 		}
 	}
-	if k.beginOpening() {
+	// The pool opens its own connections first, so that the extra one does not take their place at the server.
+	if pool := c.usage(); pool.open >= pool.limit && k.beginOpening() {
 		c.logIn(deliver)
 	}
-	return isCrowded
+	return true
+}
+
+// rejoin waits in a goroutine for a connection of the busy pool, which then replaces the extra one. Statements use the
+// extra connection until then, because the pool's queue may be longer than their patience.
+func (c *call) rejoin(k *keeper) {
+	if !k.isRejoining.CompareAndSwap(false, true) {
+		return
+	}
+	isStarted := c.shared.logins.start(c.wanted, false, func(ctx context.Context) {
+		defer k.isRejoining.Store(false)
+		if borrowed, err := c.borrowNew(ctx, loginGrace); err == nil {
+			if surplus, isFound := c.swap(borrowed); isFound {
+				surplus.end()
+			}
+		}
+	})
+	if !isStarted {
+		k.isRejoining.Store(false)
+	}
 }
 
 // offer keeps an extra connection that no statement waits for, or else closes it.
 func (p *connections) offer(extra loan) {
 	k := p.keeper.Load()
-	if k == nil || !k.wantsExtra() || !p.put(extra) {
+	if k == nil || !p.mustHoldOn(k) || !p.put(extra) {
 		extra.end()
 	}
 }

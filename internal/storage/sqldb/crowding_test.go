@@ -2,6 +2,7 @@ package sqldb
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -135,7 +136,7 @@ func TestAnOldRefusalDoesNotHideAnOutage(t *testing.T) {
 		server.refuse(errServerFull)
 		keepSending(t, p, time.Second)
 		release()
-		keepSending(t, p, 2*extraFor)
+		keepSending(t, p, time.Second)
 
 		hold(t, p.db, 3)
 		server.freeze()
@@ -173,4 +174,89 @@ func TestALoginThatReachesNoServerIsRetriedEverySecond(t *testing.T) {
 			t.Errorf("the replica has tried %d logins in 10 s", failed)
 		}
 	})
+}
+
+// keepBusy runs queries of 200 ms in that many workers, until the test ends. None may fail.
+func keepBusy(t *testing.T, db *sql.DB, count int) {
+	var workers sync.WaitGroup
+	t.Cleanup(workers.Wait)
+	for range count {
+		workers.Go(func() {
+			for t.Context().Err() == nil {
+				conn, err := db.Conn(t.Context())
+				if err != nil {
+					if t.Context().Err() == nil {
+						t.Errorf("the application's query fails: %v", err)
+					}
+					return
+				}
+				time.Sleep(200 * time.Millisecond)
+				conn.Close()
+			}
+		})
+	}
+}
+
+func TestABusyPoolGetsNoExtraConnection(t *testing.T) {
+	for _, held := range []int{0, 2} {
+		for _, workers := range []int{3, 6, 500} {
+			synctest.Test(t, func(t *testing.T) {
+				db, server := poolOfSize(t, 4)
+				db.SetMaxIdleConns(4)
+				statement, _ := db.Prepare("SELECT") // The pool lists prepared statements beside its connections.
+				defer statement.Close()
+				p := keeping(t, db)
+				hold(t, db, held)
+				keepBusy(t, db, workers)
+				keepSending(t, p, 30*time.Second)
+				if logins := server.attempts.Load(); logins != 4 {
+					t.Errorf("with %d held and %d workers, the server has seen %d logins, want 4", held, workers, logins)
+				}
+			})
+		}
+	}
+}
+
+func TestQueriesThatTimeOutInTheQueueAreNoProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, _ := poolOfSize(t, 4)
+		p := keeping(t, db)
+		hold(t, db, 3)
+		var replica sync.WaitGroup
+		defer replica.Wait()
+		replica.Go(func() { keepSending(t, p, 2*firstQueryWaits) })
+
+		for began := time.Now(); time.Since(began) < firstQueryWaits; {
+			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+			_, err := db.ExecContext(ctx, "SELECT")
+			cancel()
+			if err == nil {
+				return
+			}
+		}
+		t.Error("no query is answered")
+	})
+}
+
+// The replica's statements never wait, however long the queue of the pool is.
+func TestTheExtraConnectionClosesWhenThePoolMovesAgain(t *testing.T) {
+	for workers, within := range map[int]time.Duration{0: 2 * readEvery, 6: 5 * time.Second, 30: time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			db, server := poolOfSize(t, 4)
+			db.SetMaxIdleConns(4)
+			p := keeping(t, db)
+			release := hold(t, db, 3)
+			keepBusy(t, db, workers)
+			keepSending(t, p, 10*time.Second)
+			if open := server.open.Load(); open != 5 {
+				t.Errorf("with %d workers, the stuck pool has %d connections, want its 4 and an extra one", workers, open)
+			}
+
+			release()
+			keepSending(t, p, within)
+			if open, logins := server.open.Load(), server.attempts.Load(); open != 4 || logins != 5 {
+				t.Errorf("with %d workers, %d connections are open after %d logins, want 4 and 5", workers, open, logins)
+			}
+		})
+	}
 }

@@ -1,9 +1,9 @@
 // Package sqldb runs statements in an application's PostgreSQL, MySQL or MariaDB database, as a guest. It imports no
 // driver, keeps at most one idle connection, changes no session state, and never closes or reconfigures the pool.
 //
-// It opens connections beside the pool in two cases. A replica keeps one there while the application needs the whole
-// pool. And while the database is silent, statements log in there, so that the pool's places stay free. Those
-// logins belong to the Pools that [Open] has returned, and end when the last of them is released.
+// It opens connections beside the pool in two cases. A replica keeps one there while the pool is stuck. And while the
+// database is silent, statements log in there, so that the pool's places stay free. Those logins belong to the Pools
+// that [Open] has returned, and end when the last of them is released.
 //
 // # Guarantees
 //
@@ -50,7 +50,8 @@
 //	binlog.go       keeps values out of MySQL's error log, and lets a standby replay a write
 //	handover.go     passes connections on during a burst
 //	kept.go         keeps one connection for the replicas, in case the application fills the pool
-//	crowding.go     keeps that connection beside the pool while the application needs the whole pool
+//	crowding.go     keeps that connection beside the pool while the pool is stuck
+//	progress.go     finds out whether the pool's connections change hands
 //	silence.go      logs in beside the pool while the database does not answer
 //	connector.go    opens a connection beside the pool
 //	call.go         one use of one connection

@@ -165,6 +165,9 @@ func hold(t *testing.T, db *sql.DB, count int) (release func()) {
 // readEvery is how often a replica sends a statement.
 const readEvery = 200 * time.Millisecond
 
+// firstQueryWaits is the time within which a replica returns its connection to a stuck pool.
+const firstQueryWaits = stuckAfter + 2*readEvery
+
 // keepSending sends a replica's statements for the given time. Each must succeed at once.
 func keepSending(t *testing.T, p *Pool, d time.Duration) {
 	t.Helper()
@@ -179,15 +182,15 @@ func keepSending(t *testing.T, p *Pool, d time.Duration) {
 }
 
 // wantQueries fails the test unless the application's queries go on beside the replica's statements. Only the first
-// may have to wait, until the replica's next statement.
+// may have to wait, until the replica has found the pool stuck.
 func wantQueries(t *testing.T, p *Pool) {
 	t.Helper()
 	var replica sync.WaitGroup
 	defer replica.Wait()
-	replica.Go(func() { keepSending(t, p, 3*extraFor) })
+	replica.Go(func() { keepSending(t, p, 30*time.Second) })
 
-	patience := 2 * readEvery
-	for range 3 * extraFor / time.Second {
+	patience := firstQueryWaits
+	for range 30 {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		_, err := p.db.ExecContext(ctx, "SELECT")
 		cancel()
@@ -234,7 +237,7 @@ func TestAPoolThatIsFullOnlyAtFirstGetsAKeptConnection(t *testing.T) {
 		p := keeping(t, db)
 		release()
 
-		keepSending(t, p, extraFor+time.Second)
+		keepSending(t, p, time.Second)
 		wantInUse(t, db, 1)
 		if open := server.open.Load(); open != 2 {
 			t.Errorf("the server has %d connections, want only the pool's 2", open)

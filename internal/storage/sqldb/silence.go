@@ -80,7 +80,7 @@ type logins struct {
 	pending map[*login]bool
 }
 
-// login is the goroutine that opens one extra connection.
+// login is the goroutine that opens one extra connection, or gets the connection that replaces it.
 type login struct {
 	cancel context.CancelFunc
 	ended  chan struct{}
@@ -135,11 +135,11 @@ func (l *logins) endSilence() {
 }
 
 // start runs work in a goroutine, with a context that has the given values. It does nothing if there is no owner.
-func (l *logins) start(values context.Context, isPostgres bool, work func(context.Context)) {
+func (l *logins) start(values context.Context, isPostgres bool, work func(context.Context)) (isStarted bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.owners == 0 {
-		return
+		return false
 	}
 
 	ctx, cancel := context.WithCancel(context.WithoutCancel(values))
@@ -161,6 +161,7 @@ func (l *logins) start(values context.Context, isPostgres bool, work func(contex
 		defer l.mu.Unlock()
 		delete(l.pending, started)
 	}()
+	return true
 }
 
 // limitPending ends the logins that are pending now, unless they end by themselves within loginGrace.
