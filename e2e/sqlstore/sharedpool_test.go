@@ -2,10 +2,13 @@ package sqlstore
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -150,6 +153,102 @@ func (r replica) wantToWorkBeside(t *testing.T, author replica) {
 	r.revoke(t, "own")
 }
 
+// limitedLogin returns the DSN of a new account that may use the tables of d, with at most that many connections.
+func limitedLogin(t *testing.T, d *sqltest.Database, limit int) (dsn string) {
+	login := "login_" + d.Name
+	create := fmt.Sprintf("CREATE ROLE %s LOGIN CONNECTION LIMIT %d PASSWORD '%s' IN ROLE %s",
+		login, limit, sqltest.Password, sqltest.User)
+	if d.Server.Kind == sqltest.MariaDB {
+		create = fmt.Sprintf("GRANT ALL ON %s.* TO %s@'127.0.0.1' IDENTIFIED BY '%s' WITH MAX_USER_CONNECTIONS %d",
+			d.Name, login, sqltest.Password, limit)
+	}
+	admin(t, d, create)
+	return strings.Replace(d.DSN(), sqltest.User+":", login+":", 1)
+}
+
+// load is an application whose six workers keep a pool of four busy.
+type load struct{ answered, failed atomic.Int32 }
+
+// startLoad runs the workers until the test ends.
+func startLoad(t *testing.T, db *sql.DB, kind sqltest.Kind) *load {
+	query := "SELECT pg_sleep(0.2)"
+	if kind == sqltest.MariaDB {
+		query = "SELECT SLEEP(0.2)"
+	}
+	l := new(load)
+	var workers sync.WaitGroup
+	t.Cleanup(workers.Wait)
+	for range 6 {
+		workers.Go(func() {
+			for t.Context().Err() == nil {
+				ctx, cancel := context.WithTimeout(context.Background(), fixtures.Patience)
+				_, err := db.ExecContext(ctx, query)
+				cancel()
+				if err == nil {
+					l.answered.Add(1)
+				} else if l.failed.Add(1) == 1 {
+					t.Errorf("a query of the application fails: %v", err)
+				}
+			}
+		})
+	}
+	return l
+}
+
+// await returns when that many further queries have ended. The pool answers about 15 a second.
+func (l *load) await(t *testing.T, count int32) {
+	ended := func() int32 { return l.answered.Load() + l.failed.Load() }
+	want := ended() + count
+	fixtures.Eventually(t, "the application's queries", func() bool { return ended() >= want })
+}
+
+// The server has just enough places for two pools. The second pool needs its places when the first has long been busy.
+func TestBusyPoolsNeedNoSpareConnection(t *testing.T) {
+	eachDriver(t, func(t *testing.T, d *sqltest.Database, driver driverCase) {
+		open(t, d).Close() // This creates the tables.
+		dsn := limitedLogin(t, d, 8)
+		pools := []*sql.DB{driver.open(t, dsn, 4), driver.open(t, dsn, 4)}
+		first, second := must(tryOpen(t, pools[0]))(t), must(tryOpen(t, pools[1]))(t)
+		for _, db := range pools {
+			startLoad(t, db, d.Server.Kind).await(t, 40)
+		}
+		first.wantToWorkBeside(t, second)
+	})
+}
+
+// The application's queries move only one connection while a migration tool holds the others.
+func TestExtraConnectionLastsAsLongAsThePoolIsStuck(t *testing.T) {
+	eachDriver(t, func(t *testing.T, d *sqltest.Database, driver driverCase) {
+		author := open(t, d)
+		db := driver.open(t, limitedLogin(t, d, 5), 4)
+		count := "SELECT count(*) FROM pg_stat_activity WHERE usename = 'login_" + d.Name + "'"
+		if d.Server.Kind == sqltest.MariaDB {
+			count = "SELECT count(*) FROM information_schema.processlist WHERE user = 'login_" + d.Name + "'"
+		}
+		r := must(tryOpen(t, db))(t)
+		var tool []*sql.Conn
+		for range 3 {
+			conn := must(db.Conn(fixtures.PatientContext(t)))(t)
+			defer conn.Close()
+			tool = append(tool, conn)
+		}
+
+		application := startLoad(t, db, d.Server.Kind)
+		for range 3 {
+			application.await(t, 4)
+			if got := admin(t, d, count); got != "5" {
+				t.Errorf("the replica has %s connections, want the pool's 4 and an extra one", got)
+			}
+		}
+
+		for _, conn := range tool {
+			conn.Close()
+		}
+		fixtures.Eventually(t, "the extra connection is closed", func() bool { return admin(t, d, count) == "4" })
+		r.wantToWorkBeside(t, author)
+	})
+}
+
 // Only the hooks know the password, and the role that may use the tables.
 func TestExtraConnectionHasTheHooksOfItsPgxpool(t *testing.T) {
 	t.Parallel()
@@ -201,10 +300,7 @@ func TestReplicaTakesTurnsIfTheServerRefusesAnExtraConnection(t *testing.T) {
 	t.Parallel()
 	d := sqltest.New(t, sqltest.Postgres)
 	author := open(t, d)
-	login := "login_" + d.Name
-	admin(t, d, fmt.Sprintf("CREATE ROLE %s LOGIN CONNECTION LIMIT 2 PASSWORD '%s' IN ROLE %s",
-		login, sqltest.Password, sqltest.User))
-	db := openByName("pgx")(t, strings.Replace(d.DSN(), sqltest.User+":", login+":", 1), 2)
+	db := openByName("pgx")(t, limitedLogin(t, d, 2), 2)
 	fillPool(t, db, 2, "SELECT 1")
 
 	r := must(tryOpen(t, db))(t)

@@ -13,13 +13,28 @@ import (
 	"time"
 )
 
+// getStuck sends a replica's statements until one of them has returned the kept connection to the stuck pool, and has
+// begun the login of the extra one.
+func getStuck(t *testing.T, p *Pool) {
+	t.Helper()
+	for range firstQueryWaits / readEvery {
+		time.Sleep(readEvery)
+		pingUntilAnswered(t, p, new(patience), time.Hour)
+		synctest.Wait()
+		if p.isStuck(p.keeper.Load()) {
+			return
+		}
+	}
+	t.Fatal("the replica does not find the pool stuck")
+}
+
 // blockWrite returns when a write waits for a lock on the extra connection of a pool with this many free places. Other
 // statements are answered. The write may wait for 8 s, because it has timed out before.
 func blockWrite(t *testing.T, free int) (*Pool, *primary) {
 	db, server := poolOfSize(t, 4)
 	hold(t, db, 4-free)
 	p := keeping(t, db)
-	keepSending(t, p, time.Second)
+	getStuck(t, p)
 
 	type blocked struct{}
 	server.answer = func(ctx context.Context) error {
@@ -81,6 +96,7 @@ func TestARefusedExtraConnectionIsReportedOnceAndRetriedRarely(t *testing.T) {
 		hold(t, db, 1)
 		hold(t, db, 1)()
 		server.refuse(errServerFull)
+		mustWrite(t, p)
 
 		wantQueries(t, p)
 		synctest.Wait()
@@ -134,14 +150,14 @@ func TestAnOldRefusalDoesNotHideAnOutage(t *testing.T) {
 		p.db.SetMaxIdleConns(4)
 		release := hold(t, p.db, 3)
 		server.refuse(errServerFull)
-		keepSending(t, p, time.Second)
+		getStuck(t, p)
 		release()
 		keepSending(t, p, time.Second)
 
 		hold(t, p.db, 3)
 		server.freeze()
 		server.former.Store(0) // Only logins hang, so the replica returns its connection.
-		mustWrite(t, p)
+		getStuck(t, p)
 		hold(t, p.db, 1)
 		if err := ping(t.Context(), p, new(patience)); err == nil || NeedsOperator(err) {
 			t.Errorf("while the login hangs, the statement ends with %v", err)
@@ -154,7 +170,7 @@ func TestAStatementThatWaitsForTheFullPoolTakesALateExtraConnection(t *testing.T
 		server, p := newFreezable(t)
 		hold(t, p.db, 3)
 		server.loginTakes = retryExtraAfter + readEvery*2
-		pingUntilAnswered(t, p, new(patience), time.Hour) // This returns the kept connection.
+		getStuck(t, p)
 		hold(t, p.db, 1)
 
 		if err := ping(t.Context(), p, new(patience)); err != nil {
@@ -169,7 +185,8 @@ func TestALoginThatReachesNoServerIsRetriedEverySecond(t *testing.T) {
 		p := keeping(t, db)
 		hold(t, db, 1)
 		server.refuse(errors.New("dial tcp: connection refused"))
-		keepSending(t, p, 10*time.Second)
+		getStuck(t, p)
+		keepSending(t, p, 9*time.Second)
 		if failed := server.attempts.Load() - 2; failed < 8 || failed > 10 {
 			t.Errorf("the replica has tried %d logins in 10 s", failed)
 		}

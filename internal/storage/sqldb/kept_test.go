@@ -127,8 +127,7 @@ func TestAKeptConnectionOutlastsAConflictButNotLastingFailures(t *testing.T) {
 		db, server := poolOfSize(t, 2)
 		p := keeping(t, db)
 		fill(t, db)
-		mustWrite(t, p)
-		synctest.Wait()
+		getStuck(t, p)
 		server.answer = func(context.Context) error { return errors.New("duplicate key (SQLSTATE 23505)") }
 		for _, wantKept := range []bool{true, false} {
 			if _, err := p.Exec(t.Context(), SQL{Postgres: "UPDATE"}); !errors.Is(err, ErrConflict) {
@@ -237,7 +236,7 @@ func TestAPoolThatIsFullOnlyAtFirstGetsAKeptConnection(t *testing.T) {
 		p := keeping(t, db)
 		release()
 
-		keepSending(t, p, time.Second)
+		keepSending(t, p, 2*readEvery)
 		wantInUse(t, db, 1)
 		if open := server.open.Load(); open != 2 {
 			t.Errorf("the server has %d connections, want only the pool's 2", open)

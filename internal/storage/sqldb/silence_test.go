@@ -254,10 +254,7 @@ func TestTheLastPlaceOfThePoolStaysFreeDuringAFreeze(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, p := newFreezable(t)
 		hold(t, p.db, 3)
-		for range 2 { // The first statement starts the login of the extra connection.
-			pingUntilAnswered(t, p, new(patience), time.Hour)
-			synctest.Wait()
-		}
+		getStuck(t, p)
 
 		server.freeze()
 		var callers sync.WaitGroup
@@ -279,7 +276,7 @@ func TestACrowdedPoolIsUsedIfOnlyLoginsHang(t *testing.T) {
 		server, p := newFreezable(t)
 		hold(t, p.db, 3)
 		server.thawed.Store(new(make(chan struct{})))
-		pingUntilAnswered(t, p, new(patience), time.Hour)
+		getStuck(t, p)
 
 		release := hold(t, p.db, 1)
 		if err := ping(t.Context(), p, new(patience)); err == nil {
