@@ -272,6 +272,7 @@ func TestAFullPoolWithoutAnExtraConnectionIsNoOutage(t *testing.T) {
 				w.fillPool(r)
 				r.link.SetFaults(sqlmodel.Faults{LoginErr: errors.New("too many connections (SQLSTATE 53300)")})
 			}
+			time.Sleep(1200 * time.Millisecond) // The replicas read until they find their pools stuck.
 			for _, wait := range []time.Duration{promisedLag + 500*time.Millisecond, time.Minute} {
 				time.Sleep(wait)
 				for _, r := range w.running() {
