@@ -177,7 +177,10 @@ func startLoad(t *testing.T, db *sql.DB, kind sqltest.Kind) *load {
 	}
 	l := new(load)
 	var workers sync.WaitGroup
-	t.Cleanup(workers.Wait)
+	t.Cleanup(func() {
+		workers.Wait()
+		t.Logf("%d queries were answered, and %d have failed", l.answered.Load(), l.failed.Load())
+	})
 	for range 6 {
 		workers.Go(func() {
 			for t.Context().Err() == nil {
@@ -202,18 +205,34 @@ func (l *load) await(t *testing.T, count int32) {
 	fixtures.Eventually(t, "the application's queries", func() bool { return ended() >= want })
 }
 
-// The server has just enough places for two pools. The second pool needs its places when the first has long been busy.
 func TestBusyPoolsNeedNoSpareConnection(t *testing.T) {
 	eachDriver(t, func(t *testing.T, d *sqltest.Database, driver driverCase) {
 		open(t, d).Close() // This creates the tables.
-		dsn := limitedLogin(t, d, 8)
-		pools := []*sql.DB{driver.open(t, dsn, 4), driver.open(t, dsn, 4)}
-		first, second := must(tryOpen(t, pools[0]))(t), must(tryOpen(t, pools[1]))(t)
-		for _, db := range pools {
-			startLoad(t, db, d.Server.Kind).await(t, 40)
-		}
-		first.wantToWorkBeside(t, second)
+		testTwoBusyPools(t, driver, limitedLogin(t, d, 8))
 	})
+}
+
+func TestBusyPoolsNeedNoSpareConnectionAtPgBouncer(t *testing.T) {
+	t.Parallel()
+	d := ownDatabase(t, sqltest.PgBouncer)
+	if err := d.Server.UseSessionMode(8); err != nil {
+		t.Fatal(err)
+	}
+	for _, driver := range []driverCase{{name: "pgx", open: openByName("pgx")}, {name: "pgxpool", open: openPgxpool}} {
+		t.Run(driver.name, func(t *testing.T) { testTwoBusyPools(t, driver, d.DSN()) })
+	}
+}
+
+// testTwoBusyPools needs eight places at dsn. The second pool asks for its places when the first has long been busy.
+func testTwoBusyPools(t *testing.T, driver driverCase, dsn string) {
+	pools := []*sql.DB{driver.open(t, dsn, 4), driver.open(t, dsn, 4)}
+	first, second := must(tryOpen(t, pools[0]))(t), must(tryOpen(t, pools[1]))(t)
+	for _, db := range pools {
+		startLoad(t, db, driver.kind).await(t, 40)
+	}
+	first.wantToWorkBeside(t, second)
+	second.revoke(t, "of the second")
+	first.eventuallyFinds(t, "of the second", rescind.Revoked)
 }
 
 // The application's queries move only one connection while a migration tool holds the others.

@@ -266,7 +266,7 @@ func TestTheExtraConnectionClosesWhenThePoolMovesAgain(t *testing.T) {
 			keepBusy(t, db, workers)
 			keepSending(t, p, 10*time.Second)
 			if open := server.open.Load(); open != 5 {
-				t.Errorf("with %d workers, the stuck pool has %d connections, want its 4 and an extra one", workers, open)
+				t.Errorf("with %d workers, %d connections are open, want 4 and an extra one", workers, open)
 			}
 
 			release()

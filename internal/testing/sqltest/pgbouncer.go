@@ -38,6 +38,11 @@ ignore_startup_parameters = extra_float_digits
 		os.WriteFile(settingsFile, settings, 0o644))
 }
 
+// UseSessionMode makes PgBouncer give each client a connection of its own, and open at most size of them.
+func (s *Server) UseSessionMode(size int) error {
+	return s.commandPgBouncer(fmt.Sprintf("SET pool_mode = 'session'; SET default_pool_size = %d", size))
+}
+
 // Pause makes PgBouncer hold new statements back, and returns when those under way have ended.
 func (s *Server) Pause() error { return s.commandPgBouncer("PAUSE") }
 
