@@ -97,6 +97,29 @@ func TestASecondServiceOnSQLGuardIsNoScript(t *testing.T) {
 	})
 }
 
+func TestAServiceOnSQLGuardThatHasAdoptedItsNameIsNoScript(t *testing.T) {
+	withSharedList(t, func(l sharedList) {
+		gossiping := l.onGossipGuard()
+		gossiping.serve(namedAs("shop"), "shop")
+		l.serve(guard.Config{}, "shop").Close()
+		gossiping.serve(withUserClaim(namedAs("shop"), "id"), "shop").ban("eve")
+		l.wantRefusal(guard.Config{}, "UserClaim")
+	})
+}
+
+// No value fits both names, so advice to use the other name's value would lead in a circle.
+func TestARollbackWithAnAliasIsNotSentFromOneClaimToTheOther(t *testing.T) {
+	withSharedList(t, func(l sharedList) {
+		old := l.serve(withUserClaim(namedAs("old"), "id"), "old")
+		old.ban("eve")
+		old.Close()
+		l.serve(declared(withUserClaim(namedAs("new"), "uid")), "new").ban("bob")
+		time.Sleep(2 * time.Minute)
+
+		l.wantRefusal(withUserClaim(namedAs("old", "new"), "id"), "need different values", changeUntil)
+	})
+}
+
 func TestOnlyAScriptOnSQLGuardMayLackTheClaims(t *testing.T) {
 	withSharedList(t, func(l sharedList) {
 		l.serve(namedAs("shop"), "shop").Close()

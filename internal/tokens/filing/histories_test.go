@@ -51,6 +51,8 @@ type history struct {
 	serial   int       // This is the number of the latest new name, secret or user.
 
 	hasAdopted bool // A service without a name has served.
+
+	hasServedLikeAScript bool // See service.isLikeAScript.
 }
 
 // tally counts what the histories have done. It is safe for concurrent use.
@@ -119,6 +121,7 @@ func (h *history) begin() {
 	first := step{label: "begin on a new list", release: h.present, mustStart: true}
 	if earlier := pick(h, "", "", "0.14", "0.15"); earlier != "" {
 		h.serveEarlierRelease(earlier)
+		h.hasServedLikeAScript = h.services[0].isLikeAScript(h.present)
 		time.Sleep(pick(h, 0, 15*time.Minute)) // The short tokens then depend on the window.
 		first.label = "upgrade from " + earlier
 		if h.oneIn(2) {

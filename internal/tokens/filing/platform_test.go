@@ -129,7 +129,7 @@ func (h *history) start(s *service, r release, until time.Time) (*replica, error
 		time.Sleep(time.Second) // A new list refuses the tokens of its first second.
 	}
 	if _, err := started.Check(h.Context(), h.logIn(r, shortLife).tokens[0]); err != nil {
-		if !h.looksLikeAScript(s, r) {
+		if !s.isLikeAScript(r) || h.hasServedLikeAScript {
 			h.fail("%s has opened, and refuses a good token: %v", started, err)
 		}
 		h.tally.add("limit: a service looks like a script")
@@ -137,15 +137,16 @@ func (h *history) start(s *service, r release, until time.Time) (*replica, error
 		started.Close()
 		return nil, fmt.Errorf("the replica is not ready: %v", refusal)
 	}
+	h.hasServedLikeAScript = h.hasServedLikeAScript || s.isLikeAScript(r)
 	time.Sleep(3 * time.Second / 2) // The other replicas read what this one has stated, and may adopt its name.
 	return started, nil
 }
 
-// looksLikeAScript reports whether the manual says that a replica may open without serving. It has only a secret, it
-// imports sqlguard, and the API has never served like that.
-func (h *history) looksLikeAScript(s *service, r release) bool {
-	hasOnlyASecret := func(r release) bool { return r.isUnnamed() && !r.hasClaims() }
-	return s.isOnSQLGuard && hasOnlyASecret(s.settings(r)) && !slices.ContainsFunc(h.past, hasOnlyASecret)
+// isLikeAScript reports whether a replica of s has only a secret, and imports sqlguard. The manual says that it may open
+// without serving, unless such a replica has served before.
+func (s *service) isLikeAScript(r release) bool {
+	own := s.settings(r)
+	return s.isOnSQLGuard && own.isUnnamed() && !own.hasClaims()
 }
 
 func (h *history) stop(s *service) {
@@ -340,7 +341,8 @@ func (h *history) runScript() {
 	script, err := h.open(s, h.present, time.Time{})
 	hasHadDefaultName := slices.ContainsFunc(h.past, func(r release) bool { return r.lists(guard.DefaultIssuer) })
 	hasSameImport := slices.ContainsFunc(h.services, func(s *service) bool { return s.isOnSQLGuard })
-	if s.kind == onlySecret && err != nil && hasHadDefaultName && hasSameImport && otherClaim.MatchString(err.Error()) {
+	mayBeRollback := h.hasServedLikeAScript || hasHadDefaultName && hasSameImport
+	if s.kind == onlySecret && err != nil && mayBeRollback && otherClaim.MatchString(err.Error()) {
 		h.tally.add("limit: a script looks like a rollback")
 		s.kind = unnamed
 		script, err = h.open(s, h.present, time.Time{})

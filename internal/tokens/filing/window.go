@@ -21,9 +21,15 @@ func (l List) WindowSince(name string) (since rescind.Millis, lacksWindow bool) 
 
 // DueWindows returns the facts that the list lacks about the windows of the entries, which are in effect since began.
 // They must be stored before the result of [Due]. No fact removes a window, because a program may only have omitted it.
-// An entry without a window therefore passes on the window that its names have in the statement or in the rows.
-func DueWindows(l List, r Recorded, entries []Entry, began time.Time) (facts []Fact) {
+// An entry without a window therefore passes on the window that its names have in the statement or in the rows,
+// and that of the names which it retires.
+func DueWindows(l List, r Recorded, entries []Entry, began time.Time, retire ...uint32) (facts []Fact) {
 	completed := l.CompletedBy(r)
+	var ofRetired uint32
+	for _, name := range retire {
+		ofRetired = max(ofRetired, completed.value(name, windowSince))
+	}
+
 	for _, e := range entries {
 		var since uint32
 		isKnown := false
@@ -32,6 +38,8 @@ func DueWindows(l List, r Recorded, entries []Entry, began time.Time) (facts []F
 			isKnown = isKnown || completed.mentions(l.hash(name))
 		}
 		switch {
+		case since == 0 && !isKnown && !e.HasWindow && ofRetired != 0:
+			since = ofRetired
 		case since == 0 && !e.HasWindow:
 			continue
 		case since == 0 && isKnown:
