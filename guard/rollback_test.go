@@ -113,7 +113,7 @@ func TestARollbackWithAnAliasIsNotSentFromOneClaimToTheOther(t *testing.T) {
 		old := l.serve(withUserClaim(namedAs("old"), "id"), "old")
 		old.ban("eve")
 		old.Close()
-		l.serve(declared(withUserClaim(namedAs("new"), "uid")), "new").ban("bob")
+		l.serve(declared(withUserClaim(namedAs("new"), "uid or id")), "new").ban("bob")
 		time.Sleep(2 * time.Minute)
 
 		l.wantRefusal(withUserClaim(namedAs("old", "new"), "id"), "need different values", changeUntil)
