@@ -107,6 +107,20 @@ func TestAServiceOnSQLGuardThatHasAdoptedItsNameIsNoScript(t *testing.T) {
 	})
 }
 
+func TestAGuardThatHasAdoptedItsNameStatesItsFirstWindow(t *testing.T) {
+	withSharedList(t, func(l sharedList) {
+		api := l.serve(namedAs("shop"), "shop")
+		var withWindow guard.Config
+		withWindow.Issuer.RefreshWindow = 20 * time.Minute
+		l.serve(withWindow, "shop")
+
+		time.Sleep(2 * time.Second)
+		if !api.Verifier().NameKeeper().HasWindow("shop") {
+			l.Error("the API does not know of the window, so its logouts end at exp")
+		}
+	})
+}
+
 // No value fits both names, so advice to use the other name's value would lead in a circle.
 func TestARollbackWithAnAliasIsNotSentFromOneClaimToTheOther(t *testing.T) {
 	withSharedList(t, func(l sharedList) {

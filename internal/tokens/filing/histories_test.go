@@ -121,7 +121,9 @@ func (h *history) begin() {
 	first := step{label: "begin on a new list", release: h.present, mustStart: true}
 	if earlier := pick(h, "", "", "0.14", "0.15"); earlier != "" {
 		h.serveEarlierRelease(earlier)
-		h.hasServedLikeAScript = h.services[0].isLikeAScript(h.present)
+		// That release has left no evidence, so the first upgraded service must be one that looks like a script.
+		isUnlike := func(s *service) bool { return !s.isLikeAScript(h.present) }
+		h.hasServedLikeAScript = !slices.ContainsFunc(h.services, isUnlike)
 		time.Sleep(pick(h, 0, 15*time.Minute)) // The short tokens then depend on the window.
 		first.label = "upgrade from " + earlier
 		if h.oneIn(2) {
