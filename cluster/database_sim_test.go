@@ -183,7 +183,11 @@ func (s databaseScript) stepClock() {
 			s.kill(r)
 		}
 	}
-	s.pass(max(s.oracle.reachesAt-s.now(), time.Second))
+	metAt := s.oracle.reachesAt
+	for _, r := range s.running() { // Replicas meet only once each has read the other's registration.
+		metAt = max(metAt, r.readsFrom+listedWithin)
+	}
+	s.pass(max(metAt-s.now(), time.Second))
 	if len(s.running()) < 2 {
 		return
 	}
