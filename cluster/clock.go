@@ -53,8 +53,9 @@ func (n *Node) ClocksBehind() (behind time.Duration) {
 		behind = registry.ClocksBehind()
 	}
 	for _, m := range v.Members {
-		if !m.Left {
-			behind = max(behind, m.SkewError-m.Skew+n.state.clockStepSince(v))
+		if isMeasured := m.SkewError > 0; isMeasured && !m.Left {
+			const rounding = 2 * time.Millisecond // The skew and the step each rest on a reading in whole milliseconds.
+			behind = max(behind, m.SkewError-m.Skew+n.state.clockStepSince(v)+rounding)
 		}
 	}
 	return behind

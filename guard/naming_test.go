@@ -3,6 +3,7 @@ package guard_test
 // These tests run real members on a model of the database. Package e2e/bans uses real databases and processes.
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,8 +13,10 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster"
 	"rescind/guard"
-	"rescind/guard/gossipguard"
+	"rescind/guard/internal/member"
+	"rescind/guard/internal/opening"
 	"rescind/guard/sqlguard"
 	"rescind/internal/testing/sqlmodel"
 	"rescind/internal/tokens/filing"
@@ -80,8 +83,7 @@ func (l sharedList) try(cfg guard.Config) (program, error) {
 
 	open := sqlguard.Open
 	if l.importsGossipGuard {
-		open = gossipguard.Open
-		cfg.Getenv = func(name string) string { return map[string]string{"RESCIND_GOSSIP_OFF": "true"}[name] }
+		open = openLikeGossipGuard
 	}
 
 	var err error
@@ -90,6 +92,19 @@ func (l sharedList) try(cfg guard.Config) (program, error) {
 	}
 	time.Sleep(time.Second) // A new list refuses the tokens of its first second.
 	return p, err
+}
+
+// openLikeGossipGuard opens a member as gossipguard does without gossip. An import of that package here would add its
+// modules to the go.sum of every application. Package histories uses the real one.
+func openLikeGossipGuard(ctx context.Context, cfg guard.Config) (*guard.Guard, error) {
+	app, cfg := opening.Split(cfg)
+	describe := func() (cluster.Config, error) {
+		return cluster.Config{
+			Name: opening.UniqueName(), SQL: app.DB, MaxLifetime: app.Lifetime, RememberLifetime: true,
+			TokenSecrets: app.Secrets, Issuers: []string{app.Issuer}, Logger: app.Logger,
+		}, nil
+	}
+	return member.Kind{Package: "gossipguard", Describe: describe}.Open(ctx, cfg)
 }
 
 func (l sharedList) start(cfg guard.Config) program {

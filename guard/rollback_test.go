@@ -1,6 +1,6 @@
 package guard_test
 
-// These tests take ordinary releases forward and back. Package filing plays random histories of them.
+// These tests take ordinary releases forward and back. Package histories plays random histories of them.
 
 import (
 	"log/slog"
@@ -118,6 +118,15 @@ func TestAGuardThatHasAdoptedItsNameStatesItsFirstWindow(t *testing.T) {
 		if !api.Verifier().NameKeeper().HasWindow("shop") {
 			l.Error("the API does not know of the window, so its logouts end at exp")
 		}
+	})
+}
+
+func TestAnIdleApplicationCanScaleUpSoonAfterAnotherHasJoined(t *testing.T) {
+	withSharedList(t, func(l sharedList) {
+		l.serve(namedAs("shop"), "shop").ban("eve")
+		time.Sleep(10 * time.Minute)
+		l.serve(declared(namedAs("blog")), "blog")
+		l.serve(namedAs("shop"), "shop").want("shop", "eve", token.ErrSuspended)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"rescind/guard/sqlguard"
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqltest"
+	"rescind/internal/tokens/filing"
 	"rescind/token"
 )
 
@@ -110,6 +111,9 @@ func TestScriptsKeepTwoApplicationsApart(t *testing.T) {
 		l.await(blog, l.mint("blog", "2"), token.ErrSuspended)
 		blog.Close() // As long as its change is declared, it retires the other name again.
 
+		fixtures.Eventually(t, "the running replica has taken its name back", func() bool {
+			return filing.Read(shop.Node().(filing.Holder)).States("shop")
+		})
 		shop = l.openAPI(shopIssuer) // A new replica has all records.
 		l.await(shop, l.mint("shop", "banned"), token.ErrSuspended)
 		l.await(shop, l.mint("shop", "1"), nil)
@@ -122,9 +126,12 @@ func TestScriptsKeepTwoApplicationsApart(t *testing.T) {
 
 func TestScriptRemovesNoRecordedSetting(t *testing.T) {
 	onEachDatabase(t, func(_ *testing.T, l sharedList) {
-		api := l.openAPI(shopIssuer)
-		backOffice := l.openAPI(token.TrustedIssuer{Issuer: "shop", ClientClaim: "added"})
-		l.awaitRow("shop", "claims LIKE '%added%' AND claims LIKE '%device%'")
+		withWindow, withClient := shopIssuer, shopIssuer
+		withWindow.RefreshWindow = time.Hour
+		withClient.ClientClaim = "added"
+		api := l.openAPI(withWindow)
+		backOffice := l.openAPI(withClient)
+		l.awaitRow("shop", "claims LIKE '%added%' AND claims LIKE '%window%'")
 
 		ada := l.mint("shop", "ada")
 		l.do(backOffice.LogoutToken, ada)

@@ -26,7 +26,8 @@ func (n *NATS) Server() survey.NATSServer {
 	if last := n.link.identity.Load(); last != nil {
 		server = *last
 	}
-	server.IsAlone = server.IsAlone && !n.link.spansServers.Load()
+	server.HasOthers = server.HasOthers || n.link.spansServers.Load()
+	server.IsAlone = server.IsAlone && !server.HasOthers
 	return server
 }
 
@@ -34,7 +35,8 @@ func (n *NATS) Server() survey.NATSServer {
 func identify(conn *nats.Conn) (server survey.NATSServer, ok bool) {
 	id := conn.ConnectedServerId()
 	server.ID = crc32.ChecksumIEEE([]byte(id))
-	server.IsAlone = conn.ConnectedClusterName() == "" && len(conn.Servers()) <= 1
+	server.IsAlone = conn.ConnectedClusterName() == ""
+	server.HasOthers = len(conn.Servers()) > 1
 	if name := conn.ConnectedServerName(); name != id { // A server without a name reports its ID.
 		server.Name = name
 	}

@@ -102,7 +102,7 @@ func TestSignsOfASecondLeafNodeWithoutAName(t *testing.T) {
 	fixtures.Eventually(t, "the leaf nodes connect", func() bool { return hub.NumLeafNodes() == 2 })
 
 	listing := startNATS(t, a.ClientURL()+","+b.ClientURL(), 1, nil)
-	if listing.nextServer(t, survey.NATSServer{}).IsAlone {
+	if listed := listing.nextServer(t, survey.NATSServer{}); listed.IsAlone || !listed.HasOthers {
 		t.Error("a server is alone although the URL lists two")
 	}
 
@@ -111,7 +111,7 @@ func TestSignsOfASecondLeafNodeWithoutAName(t *testing.T) {
 	n.nextServer(t, survey.NATSServer{})
 	link.Lead(b.Addr().String())
 	fixtures.Eventually(t, "a probe shows the second leaf node", func() bool {
-		return n.probe(t.Context()) == nil && !n.Server().IsAlone
+		return n.probe(t.Context()) == nil && !n.Server().IsAlone && n.Server().HasOthers
 	})
 }
 

@@ -56,9 +56,12 @@ func (c *Count) trackServer(in *Input) {
 }
 
 // isSingle reports whether neither the server nor a peer shows that NATS has a second server.
-func (s *servers) isSingle(in *Input) bool {
+func (s *servers) isSingle(in *Input) bool { return s.current.IsAlone && !s.knowsAnother(in) }
+
+// knowsAnother reports whether this replica knows a second server, or a peer uses one.
+func (s *servers) knowsAnother(in *Input) bool {
 	usesAnother := func(p Peer) bool { return p.Met && p.NATSServer != 0 && !s.isUsedBy(&p) }
-	return s.current.IsAlone && !slices.ContainsFunc(in.Peers, usesAnother)
+	return s.current.HasOthers || slices.ContainsFunc(in.Peers, usesAnother)
 }
 
 // isUsedBy reports whether p has last used this replica's server, perhaps before that server restarted. If p kept using
@@ -72,8 +75,11 @@ func (s *servers) isUsedBy(p *Peer) bool {
 }
 
 // mayBeBehindSplit reports whether the absent peer p may run at a server that is cut off from this replica's server.
+// A cluster may have only one server, so a cluster's name matters only if the server's ID has changed.
 func (c *Count) mayBeBehindSplit(in *Input, p *Peer) bool {
-	sharesOnlyServer := c.servers.isSingle(in) && c.servers.isUsedBy(p) && c.hasSurveyedServer()
+	s := &c.servers
+	isSameServer := p.NATSServer == s.current.ID || s.current.IsAlone && s.isUsedBy(p)
+	sharesOnlyServer := isSameServer && !s.knowsAnother(in) && c.hasSurveyedServer()
 	return !p.Met || p.Counted && !sharesOnlyServer
 }
 

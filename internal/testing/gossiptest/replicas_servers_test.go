@@ -37,6 +37,7 @@ func (f *fleet) setServers(n int, isCluster, hasNames bool) {
 	for i := range n {
 		s := &natsServer{address: fmt.Sprint("nats", i)}
 		s.ID, s.IsAlone = uint32(i+1), !isCluster
+		s.HasOthers = isCluster && n > 1 // The URL lists the servers of a cluster.
 		if hasNames {
 			s.Name = s.address
 		}

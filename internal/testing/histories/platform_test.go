@@ -1,4 +1,4 @@
-package filing_test
+package histories_test
 
 // This file starts and stops the programs, and applies the cures that their errors name.
 

@@ -1,4 +1,4 @@
-package filing_test
+package histories_test
 
 // This test plays random histories of releases against real guards, which share a model of the database in virtual
 // time. releases_test.go has the steps, platform_test.go rolls them out, oracle_test.go judges the tokens, and

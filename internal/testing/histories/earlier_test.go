@@ -1,4 +1,4 @@
-package filing_test
+package histories_test
 
 // This file writes the lists of earlier releases of Rescind. Package e2e/bans runs the last release itself.
 

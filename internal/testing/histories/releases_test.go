@@ -1,4 +1,4 @@
-package filing_test
+package histories_test
 
 // This file has the changes that a team makes to its settings.
 

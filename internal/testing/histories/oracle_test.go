@@ -1,4 +1,4 @@
-package filing_test
+package histories_test
 
 // This file logs users in and out, remembers that, and judges the replicas' answers by it.
 
