@@ -85,7 +85,9 @@ func TestMemorySidecarDiesWhileUDPIsClosed(t *testing.T) {
 	for _, s := range others {
 		s.links[pod].Restore()
 	}
-	r.repair(pod)
+
+	// Messages return to TCP only after the next path check, and a blocked path is checked about every five seconds.
+	r.users.excuse(3*maxRecovery, pod)
 	r.judge()
 }
 
