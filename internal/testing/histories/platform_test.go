@@ -142,8 +142,8 @@ func (h *history) start(s *service, r release, until time.Time) (*replica, error
 	return started, nil
 }
 
-// isLikeAScript reports whether a replica of s has only a secret, and imports sqlguard. The manual says that it may open
-// without serving, unless such a replica has served before.
+// isLikeAScript reports whether a replica of s has only a secret, and imports sqlguard. The manual says that it may
+// open without serving, unless such a replica has served before.
 func (s *service) isLikeAScript(r release) bool {
 	own := s.settings(r)
 	return s.isOnSQLGuard && own.isUnnamed() && !own.hasClaims()
