@@ -23,7 +23,7 @@ func (l List) HasServedLikeAScript() bool {
 }
 
 // DueStandardClaims returns the facts that make [List.HasServedLikeAScript] true. A service on sqlguard records them if
-// it has only a secret, or if the default name has had no claim until now.
+// it has only a secret, or if the list knows the default name without any claim.
 func DueStandardClaims(l List, r Recorded, entries []Entry) (facts []Fact) {
 	name := l.hash(recordfmt.GuardIssuer)
 	for _, e := range entries {
