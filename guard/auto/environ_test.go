@@ -30,6 +30,7 @@ func testGetenvAndLoggerReplaceThoseOfTheProcess(t *testing.T, via entrance) {
 		if _, err := g.Check(t.Context(), mint("")); !errors.Is(err, token.ErrNotReady) {
 			t.Errorf("a token without a user: got %v, want ErrNotReady", err)
 		}
+		synctest.Wait() // The node logs that it is ready after it has let Open return.
 		if !log.hasLogged("msg=ready") || !log.hasLogged("UserClaim") {
 			t.Error("Logger lacks the messages of the node or of the verifier")
 		}
