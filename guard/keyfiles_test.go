@@ -115,8 +115,7 @@ func TestKeyFilesAreReread(t *testing.T) {
 				defer g.Close()
 				wantKeys := func(after string, good, bad fileKey, warnings int) {
 					t.Helper()
-					time.Sleep(7 * time.Second)
-					synctest.Wait()
+					synctest.Sleep(7 * time.Second)
 					if _, err := g.Check(t.Context(), good.sign()); err != nil {
 						t.Errorf("after %s: %v", after, err)
 					}

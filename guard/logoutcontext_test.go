@@ -46,12 +46,6 @@ func waitOn(t *testing.T, ctx context.Context) context.Context {
 	return child
 }
 
-// elapse lets virtual time pass, and waits for what that causes.
-func elapse(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
-}
-
 func TestALogoutEndsTheContextOfAGet(t *testing.T) {
 	for name, end := range map[string]func(ctx context.Context, g *guard.Guard) error{
 		"session": func(ctx context.Context, g *guard.Guard) error { return g.LogoutSession(ctx, "laptop") },
@@ -71,7 +65,7 @@ func TestALogoutEndsTheContextOfAGet(t *testing.T) {
 						waitOn(t, openRequest(t, g.Protect, "POST", ada)),
 					}
 
-					elapse(age)
+					synctest.Sleep(age)
 					wantErr(t, stream.Err(), nil)
 					wantErr(t, end(t.Context(), g), nil)
 					synctest.Wait()
@@ -79,7 +73,7 @@ func TestALogoutEndsTheContextOfAGet(t *testing.T) {
 					wantErr(t, unwatched.Err(), context.Canceled)
 					wantErr(t, context.Cause(unwatched), token.ErrRevoked)
 
-					elapse(2 * time.Second)
+					synctest.Sleep(2 * time.Second)
 					wantErr(t, context.Cause(polled), token.ErrRevoked)
 					for _, ctx := range unaffected {
 						wantErr(t, ctx.Err(), nil)
@@ -94,7 +88,7 @@ func TestTheLogoutOfAFurtherTokenEndsTheContext(t *testing.T) {
 	withNode(t, inCookieToo, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
 		other := mint(claims{"sub": "ada", "sid": "old"})
 		stream := waitOn(t, openRequest(t, g.Protect, "GET", mint(claims{"sub": "ada", "sid": "new"}), "jwt="+other))
-		elapse(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		wantErr(t, g.LogoutToken(t.Context(), other), nil)
 		synctest.Wait()
 		wantErr(t, context.Cause(stream), token.ErrRevoked)
@@ -107,11 +101,11 @@ func TestARequestHasOneSecondOfGrace(t *testing.T) {
 		request := openRequest(t, g.Protect, "GET", raw)
 		wantErr(t, g.LogoutToken(t.Context(), raw), nil)
 
-		elapse(600 * time.Millisecond)
+		synctest.Sleep(600 * time.Millisecond)
 		wantErr(t, request.Err(), nil)
-		elapse(399 * time.Millisecond)
+		synctest.Sleep(399 * time.Millisecond)
 		wantErr(t, request.Err(), nil)
-		elapse(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		wantErr(t, context.Cause(request), token.ErrRevoked)
 	})
 }
@@ -126,9 +120,9 @@ func TestANodeThatRefusesChecksEndsTheContext(t *testing.T) {
 				raw := mint(claims{"sub": "ada"})
 				stream := waitOn(t, openRequest(t, g.Protect, "GET", raw))
 				lenient := waitOn(t, openRequest(t, g.Middleware(token.AcceptStale()), "GET", raw))
-				elapse(age)
+				synctest.Sleep(age)
 				node.SetTrouble(trouble)
-				elapse(time.Second)
+				synctest.Sleep(time.Second)
 
 				wantErr(t, context.Cause(stream), want)
 				if isOpen := lenient.Err() == nil; isOpen != trouble.Stale {
@@ -145,9 +139,9 @@ func TestARotationDoesNotEndTheContext(t *testing.T) {
 		raw := mint(claims{"sub": "ada", "sid": "laptop"})
 		early := waitOn(t, openRequest(t, g.Protect, "GET", raw))
 		late := openRequest(t, g.Protect, "GET", raw)
-		elapse(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		must(g.Rotate(t.Context(), raw))
-		elapse(time.Minute)
+		synctest.Sleep(time.Minute)
 		wantErr(t, errOf(g.Check(t.Context(), raw)), token.ErrReused)
 		wantErr(t, early.Err(), nil)
 		wantErr(t, late.Err(), nil)
@@ -171,7 +165,7 @@ func TestARouteCanOutliveTheLogout(t *testing.T) {
 
 		wantErr(t, g.LogoutToken(t.Context(), raw), nil)
 		node.SetTrouble(rescindtest.Trouble{Stale: true})
-		elapse(time.Minute)
+		synctest.Sleep(time.Minute)
 		for _, download := range downloads {
 			wantErr(t, download.Err(), nil)
 		}
@@ -205,12 +199,12 @@ func TestTheContextOutlivesProtect(t *testing.T) {
 		defer cancel()
 		timed := waitOn(t, serveGet(limited, g, mint(claims{"sub": "bob"}), waitOnce))
 
-		elapse(time.Minute)
+		synctest.Sleep(time.Minute)
 		for _, ctx := range append(streams, timed) {
 			wantErr(t, ctx.Err(), nil)
 		}
 		wantErr(t, g.LogoutToken(t.Context(), raw), nil)
-		elapse(time.Hour)
+		synctest.Sleep(time.Hour)
 		for _, stream := range streams {
 			wantErr(t, context.Cause(stream), token.ErrRevoked)
 		}
@@ -253,10 +247,10 @@ func TestOnlyALongWaitCostsAWatchAndNoneStaysBehind(t *testing.T) {
 			serveGet(context.WithoutCancel(ofServer), g, raw, handle)
 			serveGet(context.Background(), g, raw, handle)
 			serveGet(endlessContext{Context: context.Background(), done: make(chan struct{})}, g, raw, handle)
-			elapse(time.Minute)
+			synctest.Sleep(time.Minute)
 		}
 
-		serveEach(func(context.Context) { elapse(time.Minute) })
+		serveEach(func(context.Context) { synctest.Sleep(time.Minute) })
 		serveEach(waitOnce)
 		if ever := node.ever.Load(); ever != 0 {
 			t.Errorf("requests that are short, or never wait, have opened %d watches", ever)
@@ -264,7 +258,7 @@ func TestOnlyALongWaitCostsAWatchAndNoneStaysBehind(t *testing.T) {
 
 		serveEach(func(ctx context.Context) {
 			waitOnce(ctx)
-			elapse(time.Minute)
+			synctest.Sleep(time.Minute)
 		})
 		if ever, left := node.ever.Load(), node.open.Load(); ever == 0 || left != 0 {
 			t.Errorf("long requests have opened %d watches and left %d, want some and none", ever, left)

@@ -37,8 +37,7 @@ func TestARetiredRefreshCookieBlocksNothing(t *testing.T) {
 		stream, stop := g.UntilLogout(t.Context(), must(g.Check(t.Context(), access)).WithOthers([]string{renew}))
 		defer stop()
 		refreshLater(t, g, renew, "phone")
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		wantErr(t, context.Cause(stream), nil)
 		if status, left := visit(g, "jwt="+access+"\nrenew="+renew); status != 200 || left != "jwt renew" {
 			t.Errorf("got %d, and the browser keeps %q", status, left)

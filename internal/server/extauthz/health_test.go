@@ -48,14 +48,12 @@ func TestHealthAsksTheNodeForAllWatchersAtOnce(t *testing.T) {
 			all[i] = &watcher{ctx: ctx}
 			go h.Watch(&grpc_health_v1.HealthCheckRequest{}, all[i])
 		}
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if got, most := api.asked.Load(), int64(time.Minute/healthEvery)+1; got > most {
 			t.Errorf("the node was asked %d times in a minute, want at most %d", got, most)
 		}
 		api.ready.Store(false)
-		time.Sleep(2 * healthEvery)
-		synctest.Wait()
+		synctest.Sleep(2 * healthEvery)
 		for i, w := range all {
 			if w.told.Load() != 2 || w.last.Load() != int32(grpc_health_v1.HealthCheckResponse_NOT_SERVING) {
 				t.Fatalf("watcher %d was told %d times, last %d", i, w.told.Load(), w.last.Load())

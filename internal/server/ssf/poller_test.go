@@ -39,8 +39,7 @@ func TestPollsOfRFC8936(t *testing.T) {
 		return nil
 	}, func(p *Poller, f *transmitter, k *taker) {
 		synctest.Wait()
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		polls, _ := f.seen()
 		for i, want := range []string{
 			`{"maxEvents":100}`, // 2.4.1, with a bound
@@ -83,8 +82,7 @@ func TestEventsAreAcknowledgedOnceTaken(t *testing.T) {
 			t.Errorf("%d polls: no pause after an event that could not be taken", len(polls))
 		}
 		k.fail("full", nil)
-		time.Sleep(retryMin)
-		synctest.Wait()
+		synctest.Sleep(retryMin)
 		polls, at := f.seen()
 		if len(polls) != 3 || at[1] < retryMin/2 || at[2] != at[1] {
 			t.Fatalf("polls at %v", at)
@@ -130,8 +128,7 @@ func TestAcknowledgementsSurviveAFailedPoll(t *testing.T) {
 				}
 				return nil
 			}, func(p *Poller, f *transmitter, k *taker) {
-				time.Sleep(8 * time.Second)
-				synctest.Wait()
+				synctest.Sleep(8 * time.Second)
 				polls, at := f.seen()
 				if len(polls) != 3 {
 					t.Fatalf("%d polls", len(polls))
@@ -242,11 +239,9 @@ func TestTheTokenIsReadForEachPoll(t *testing.T) {
 	}, func(p *Poller, f *transmitter, k *taker) {
 		synctest.Wait()
 		set("second", nil)
-		time.Sleep(pollGap)
-		synctest.Wait()
+		synctest.Sleep(pollGap)
 		set("", errors.New("no such file"))
-		time.Sleep(pollGap)
-		synctest.Wait()
+		synctest.Sleep(pollGap)
 		mu.Lock()
 		defer mu.Unlock()
 		if !slices.Equal(got, []string{"Bearer first", "Bearer second"}) || p.Stats().Failed != 1 {
@@ -315,8 +310,7 @@ func TestAnEventThatMeetsABug(t *testing.T) {
 	}
 	polling(t, answer, func(p *Poller, f *transmitter, _ *taker) {
 		synctest.Wait()
-		time.Sleep(time.Minute) // of virtual time
-		synctest.Wait()
+		synctest.Sleep(time.Minute) // of virtual time
 		if s := p.Stats(); s.Taken != 1 || s.Kept != 1 {
 			t.Errorf("%+v", s)
 		}

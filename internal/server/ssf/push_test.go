@@ -98,8 +98,7 @@ func TestAReceiverThatFailsIsTriedAgain(t *testing.T) {
 				tx := startTransmitter(t, newMemLog(), p, nil, pushTo("a"))
 				defer tx.Close()
 				ended(tx, "alice", Origin{})
-				time.Sleep(20 * time.Second)
-				synctest.Wait()
+				synctest.Sleep(20 * time.Second)
 				got, at := p.all()
 				s := tx.Stats()[0]
 				if !c.again {
@@ -135,19 +134,16 @@ func TestOneBadEventHoldsUpNoOther(t *testing.T) {
 		for i := range 100 {
 			ended(tx, fmt.Sprint(i), Origin{})
 		}
-		time.Sleep(time.Minute) // it may have been tried alone, and the next waits a little then
-		synctest.Wait()
+		synctest.Sleep(time.Minute) // it may have been tried alone, and the next waits a little then
 		if s := tx.Stats()[0]; s.Delivered != 100 || s.Queued != 1 {
 			t.Errorf("%+v", s)
 		}
 		before, _ := p.all()
-		time.Sleep(23 * time.Hour)
-		synctest.Wait()
+		synctest.Sleep(23 * time.Hour)
 		if now, _ := p.all(); len(now)-len(before) > 24*24 || len(now)-len(before) < 23*12 {
 			t.Errorf("%d attempts in a day", len(now)-len(before))
 		}
-		time.Sleep(2 * time.Hour) // until nothing is left that it could end
-		synctest.Wait()
+		synctest.Sleep(2 * time.Hour) // until nothing is left that it could end
 		if s := tx.Stats()[0]; s.Expired != 1 || s.Queued != 0 || s.Bytes != 0 {
 			t.Errorf("%+v", s)
 		}
@@ -171,14 +167,12 @@ func TestAReceiverThatIsDown(t *testing.T) {
 		for i := range 100 {
 			ended(tx, fmt.Sprint(i), Origin{})
 		}
-		time.Sleep(time.Hour)
-		synctest.Wait()
+		synctest.Sleep(time.Hour)
 		if got, _ := p.all(); len(got) > pushedAtOnce+10+2*60/5 {
 			t.Errorf("%d attempts in an hour", len(got))
 		}
 		down.Store(false)
-		time.Sleep(retryMax)
-		synctest.Wait()
+		synctest.Sleep(retryMax)
 		if s := tx.Stats()[0]; s.Delivered != 100 || s.Queued != 0 {
 			t.Errorf("%+v", s)
 		}

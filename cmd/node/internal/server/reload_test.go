@@ -66,8 +66,7 @@ func (rig *reloadRig) put(t *testing.T, name, content string) {
 
 // passed lets the reloader poll this many times.
 func (rig *reloadRig) passed(times int) {
-	time.Sleep(time.Duration(times) * time.Second)
-	synctest.Wait()
+	synctest.Sleep(time.Duration(times) * time.Second)
 }
 
 func (rig *reloadRig) want(t *testing.T, a, b, level string, failing ...string) {
