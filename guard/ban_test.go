@@ -27,8 +27,7 @@ func TestCheckUserFollowsABan(t *testing.T) {
 		wantErr(t, g.Reinstate(t.Context(), "ada"), nil)
 		wantErr(t, g.CheckUser("ada"), nil)
 
-		brief := rescind.Suspension{Issuer: guard.DefaultIssuer, Subject: "bob", Until: time.Now().Add(time.Minute)}
-		must(g.Node().Suspend(t.Context(), brief, rescind.AckDefault))
+		wantErr(t, g.SuspendUntil(t.Context(), "bob", time.Now().Add(time.Minute)), nil)
 		wantErr(t, g.CheckUser("bob"), token.ErrSuspended)
 		time.Sleep(2 * time.Minute)
 		wantErr(t, g.CheckUser("bob"), nil)
@@ -101,6 +100,8 @@ func TestCheckUserCannotDecideInTrouble(t *testing.T) {
 		for _, trouble := range []rescindtest.Trouble{{NotReady: true}, {Stale: true}} {
 			node.SetTrouble(trouble)
 			wantStatus(t, g.CheckUser("ada"), http.StatusServiceUnavailable)
+			_, err := g.UserStatus("ada")
+			wantStatus(t, err, http.StatusServiceUnavailable)
 		}
 		node.SetTrouble(rescindtest.Trouble{})
 		wantErr(t, g.CheckUser("ada"), nil)

@@ -338,6 +338,12 @@ var entrances = []entrance{
 		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error { return g.Suspend(ctx, tr.user) }),
 	},
 	{
+		via: "Guard.SuspendUntil", ends: endsUser, receipt: true, suspends: true, reserve: true,
+		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error {
+			return g.SuspendUntil(ctx, tr.user, time.Now().AddDate(1, 0, 0))
+		}),
+	},
+	{
 		via: "Guard.Reinstate", ends: endsUser, receipt: true, reinstates: true, reserve: true,
 		logOut: inGuard(func(ctx context.Context, g *guard.Guard, tr *trial) error {
 			return g.Reinstate(ctx, tr.user)

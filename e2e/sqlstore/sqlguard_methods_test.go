@@ -37,6 +37,8 @@ var methodTests = map[string]func(*testing.T, pair){
 	"LogoutUser":       userLogoutTest(logOutByUser),
 	"LogoutEverywhere": userLogoutTest(logOutEverywhere),
 	"Suspend":          testSuspend,
+	"SuspendUntil":     testSuspendUntil,
+	"UserStatus":       testUserStatus,
 	"Reinstate":        testReinstate,
 	"CheckUser":        testCheckUser,
 	"CheckRefresh":     testCheckRefresh,
@@ -246,6 +248,41 @@ func testSuspend(t *testing.T, p pair) {
 
 	p.expect(t, checkByMethod, c, token.ErrRevoked)
 	p.expect(t, checkByMethod, logIn(t, c.User, 0), token.ErrRevoked)
+}
+
+// expectStatus is expect for the status of the token's user.
+func (p pair) expectStatus(t *testing.T, c guard.Claims, isRight func(guard.UserStatus) bool) {
+	t.Helper()
+	p.expect(t, func(_ context.Context, g *guard.Guard, c guard.Claims) error {
+		status, err := g.UserStatus(c.User)
+		if err == nil && !isRight(status) {
+			return fmt.Errorf("the status %+v", status)
+		}
+		return err
+	}, c, nil)
+}
+
+func testSuspendUntil(t *testing.T, p pair) {
+	c := logIn(t, rand.Text(), time.Minute)
+	p.other.succeed(t, suspend, c)
+
+	for _, span := range []time.Duration{2 * time.Hour, time.Hour, 3 * time.Hour} {
+		until := time.Now().Add(span).Truncate(time.Second)
+		p.at.succeed(t, func(ctx context.Context, g *guard.Guard, c guard.Claims) error {
+			return g.SuspendUntil(ctx, c.User, until)
+		}, c)
+		p.expectStatus(t, c, func(s guard.UserStatus) bool { return s.Suspended && s.Until.Equal(until) })
+		p.expect(t, checkByMethod, logIn(t, c.User, 0), token.ErrSuspended)
+		p.at, p.other = p.other, p.at
+	}
+}
+
+func testUserStatus(t *testing.T, p pair) {
+	c := logIn(t, rand.Text(), time.Minute)
+	p.expectStatus(t, c, func(s guard.UserStatus) bool { return s == guard.UserStatus{} })
+
+	p.at.succeed(t, logOutByUser, c)
+	p.expectStatus(t, c, func(s guard.UserStatus) bool { return !s.Suspended && s.EndedBefore.After(c.IssuedAt) })
 }
 
 func testCheckUser(t *testing.T, p pair) {

@@ -35,6 +35,12 @@ func playLogouts(t *testing.T, g *guard.Guard, lifetime time.Duration) {
 	must(t, g.Reinstate(t.Context(), "eve"))
 	awaitCheck(t, g, login("eve"), nil)
 
+	until := time.Now().Add(time.Minute).Truncate(time.Second)
+	must(t, g.SuspendUntil(t.Context(), "eve", until))
+	if status, err := g.UserStatus("eve"); err != nil || !status.Until.Equal(until) {
+		t.Errorf("the status is %+v with the error %v, want a ban until %v", status, err, until)
+	}
+
 	for _, raw := range []string{ada, bob, eve} {
 		awaitCheck(t, g, raw, rescind.ErrRevoked)
 	}

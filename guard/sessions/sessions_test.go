@@ -204,6 +204,14 @@ func TestLoginAndLogoutOfTheUser(t *testing.T) {
 		wantIs(t, a.tryRefresh(tokens), token.ErrSuspended)
 		wantNil(t, a.guard.Reinstate(ctx, "ada"))
 		a.wantEnded(tokens)
+		tokens = a.login("ada")
+		a.wantListed("ada", tokens)
+
+		wantNil(t, a.guard.SuspendUntil(ctx, "ada", time.Now().Add(time.Minute)))
+		_, err = a.Login(ctx, "ada", sessions.Options{})
+		wantIs(t, err, token.ErrSuspended)
+		time.Sleep(time.Minute + 2*time.Second)
+		a.wantEnded(tokens)
 		a.wantListed("ada", a.login("ada"))
 	})
 }

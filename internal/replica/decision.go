@@ -24,7 +24,7 @@ func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Tim
 		}
 	case s.Until.After(now.Add(rescind.MaxSuspension)):
 		err = &rescind.InvalidError{Field: "until", Problem: fmt.Sprintf(
-			"lies more than %d days ahead; leave it out to suspend for the maximum", rescind.MaxSuspension/(24*time.Hour))}
+			"lies more than %d days ahead; suspend without an end instead", rescind.MaxSuspension/(24*time.Hour))}
 	default:
 		request.End = rescind.MillisOf(s.Until.Add(time.Millisecond - 1))
 	}
