@@ -1,2 +1,2 @@
-// Package samples runs the Go code that teams paste from the manual, as the pages have it.
+// Package samples runs the Go code that teams paste from the manual, as the pages have it, and cmd/demo.
 package samples

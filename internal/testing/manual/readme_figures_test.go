@@ -32,7 +32,7 @@ func shortOutputOfRun(t *testing.T) string {
 }
 
 // speedSection is the title of the section that speed.tmpl makes.
-const speedSection = "Beside Redis"
+const speedSection = "Beside Redis or a table"
 
 func TestPerformancePageInTheReadme(t *testing.T) {
 	runs := readRuns(t)

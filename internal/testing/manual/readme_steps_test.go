@@ -15,15 +15,17 @@ var runReadme = flag.Bool("readme", false, "type the README's commands, which ne
 
 // readmeBlocks are the README's blocks of commands.
 type readmeBlocks struct {
-	twoCommands, logout      string
-	up, load, down           string
+	demo, logout, tests      string
+	up, load                 string
 	ownWindow, windowOfAnAPI string
+
+	dev, down string // These commands stand in sentences.
 }
 
 // blocksOfReadme fails for a block that the tests below would not type.
 func blocksOfReadme(t *testing.T) (b readmeBlocks) {
 	t.Helper()
-	inOrder := []*string{&b.twoCommands, &b.logout, &b.up, &b.load, &b.down, &b.ownWindow, &b.windowOfAnAPI}
+	inOrder := []*string{&b.demo, &b.logout, &b.tests, &b.up, &b.load, &b.ownWindow, &b.windowOfAnAPI}
 	blocks := blocksOf(read(t, "README.md"), "sh")
 	if len(blocks) != len(inOrder) {
 		t.Fatalf("the README has %d blocks of commands, and the tests type %d", len(blocks), len(inOrder))
@@ -31,7 +33,19 @@ func blocksOfReadme(t *testing.T) (b readmeBlocks) {
 	for i, block := range blocks {
 		*inOrder[i] = block
 	}
+
+	b.dev = commandInSentence(t, "go run ./cmd/node dev")
+	b.down = commandInSentence(t, "docker compose down")
 	return b
+}
+
+// commandInSentence returns a command as a block. It fails unless the README's text has that command.
+func commandInSentence(t *testing.T, command string) string {
+	t.Helper()
+	if !strings.Contains(read(t, "README.md"), "`"+command+"`") {
+		t.Fatalf("the README lacks the command %q", command)
+	}
+	return command + "\n"
 }
 
 // windowVerdict is a part of the bench's last sentence.
@@ -39,21 +53,25 @@ const windowVerdict = "(median of "
 
 func TestReadmeStepsWithoutDocker(t *testing.T) {
 	blocks := blocksOfReadme(t)
-	dev, tests, _ := strings.Cut(blocks.twoCommands, "\n")
 	statuses := blocksOf(read(t, "README.md"), "text")[0]
 
 	inEachShell(t, func(t *testing.T, s shell) {
-		nodes := s.paste(t, dev+"\n")
-		nodes.await(t, "admin token")
-		s.expect(t, blocks.logout, statuses)
-		s.expect(t, blocks.windowOfAnAPI, windowVerdict)
-		nodes.pressCtrlC(t)
+		for _, api := range []struct{ command, whenReady string }{
+			{command: blocks.demo, whenReady: "are ready"},
+			{command: blocks.dev, whenReady: "admin token"},
+		} {
+			replicas := s.paste(t, api.command)
+			replicas.await(t, api.whenReady)
+			s.expect(t, blocks.logout, statuses)
+			s.expect(t, blocks.windowOfAnAPI, windowVerdict)
+			replicas.pressCtrlC(t)
+		}
 
 		s.expect(t, blocks.ownWindow, windowVerdict)
 
 		// The step "tests" runs this command. Here, -n makes it only print what it would run.
 		const dryRun = `export GOFLAGS="$(go env GOFLAGS) -n"` + "\n"
-		s.expect(t, dryRun+tests, "/guard.test")
+		s.expect(t, dryRun+blocks.tests, "/guard.test")
 	})
 }
 
