@@ -64,6 +64,7 @@ has_node() { [[ $(node --version 2>/dev/null) == v26.* ]]; }
 
 need_node() { has_node || need_conda nodejs=26; }
 
+# need_helm takes Helm 3, so that both major versions read the chart. need_kubernetes takes Helm 4.
 need_helm() { command -v helm >/dev/null || need_conda kubernetes-helm=3; }
 
 # tools installs the Debian packages that the tests look for. A test whose program is missing is skipped. The steps

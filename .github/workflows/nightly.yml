@@ -19,7 +19,7 @@ jobs:
     outputs:
       groups: ${{ steps.list.outputs.groups }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -46,12 +46,12 @@ jobs:
       CI_NO_SKIPS: "1"
       STARTS_CONTAINERS: ${{ contains(fromJSON('["docker", "swarm", "k8s"]'), matrix.group) }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # several parts build the commits in .ci/releases
           persist-credentials: false
       # MySQL, PostgreSQL 18, Kubernetes and Node.js 26 come from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
 
@@ -65,7 +65,7 @@ jobs:
 
       # Groups that start containers themselves run directly on the runner.
       - if: env.STARTS_CONTAINERS == 'true'
-        uses: actions/setup-go@v5
+        uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"

@@ -503,7 +503,8 @@ func TestReplicasFitTheSchemas(t *testing.T) {
 	}
 }
 
-var kubeVersions = []string{"1.27.0", "1.31.0", "1.35.0"}
+// kubeVersions are the oldest version that the chart accepts, the latest one, and one between them.
+var kubeVersions = []string{"1.27.0", "1.33.0", "1.38.0"}
 
 // validate checks objects against the schemas of one version of Kubernetes.
 func validate(t *testing.T, name, version, objects string) {
