@@ -24,10 +24,13 @@ import (
 // An error from Verify matches both this package's sentinel and the closest golang-jwt sentinel. ParseWithClaims
 // returns ErrExpired or ErrNotYetValid only if the token passes all other checks, because an application may renew an
 // expired token. If the token is refreshable, those include the checks of [Verifier.ForRefresh]. Claims are decoded as
-// by encoding/json, except that names are case-sensitive unless the issuer has LenientClaims. ParseWithClaims is safe
-// for concurrent use.
+// by encoding/json, except that names are case-sensitive unless the issuer has LenientClaims. CheckStats counts the
+// calls that fail because the node cannot decide. ParseWithClaims is safe for concurrent use.
 func (v *Verifier) ParseWithClaims(raw string, claims jwt.Claims) (*jwt.Token, error) {
 	verified, err := v.Verify(raw)
+	if err != nil {
+		v.observeIfUnavailable(err)
+	}
 	if errors.Is(err, ErrExpired) || errors.Is(err, ErrNotYetValid) {
 		err = cmp.Or(v.refusalAtAnyTime(raw), err)
 	}

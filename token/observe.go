@@ -38,6 +38,11 @@ var resultNames = [numResults]string{
 // String returns the label of the result in metrics.
 func (r Result) String() string { return resultNames[r] }
 
+// isUnavailable reports whether the result's status code is 503.
+func (r Result) isUnavailable() bool {
+	return r == ResultStale || r == ResultBehind || r == ResultUnknown
+}
+
 // ResultOf classifies the error of a check. A nil error is ResultValid.
 func ResultOf(err error) Result {
 	_, malformed := errors.AsType[*rescind.InvalidError](err)
@@ -77,7 +82,7 @@ var checkBounds = []time.Duration{1e3, 2.5e3, 5e3, 1e4, 2.5e4, 5e4, 1e5, 2.5e5, 
 
 // Observe runs check, which verifies one request. It counts the result in CheckStats and reports it to
 // VerifierConfig.Trace. A nil token with a nil error counts as ResultAnonymous. Middleware, the gRPC interceptors
-// and /v1/check call Observe. If you write your own middleware, wrap its call of Verify in Observe.
+// and the server call Observe. If you write your own middleware, wrap its call of Verify in Observe.
 func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error)) (*Verified, error) {
 	var end func(Result)
 	if v.config.Trace != nil {
@@ -95,10 +100,21 @@ func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error))
 		verified.signed.Get().noteAccepted()
 	}
 	v.results[result].Add(1)
+	if result.isUnavailable() {
+		v.noteRefusal(err)
+	}
 	if end != nil {
 		end(result)
 	}
 	return verified, err
+}
+
+// observeIfUnavailable is Observe for an entrance that counts only the checks that get 503.
+func (v *Verifier) observeIfUnavailable(err error) {
+	if result := ResultOf(err); result.isUnavailable() {
+		v.results[result].Add(1)
+		v.noteRefusal(err)
+	}
 }
 
 // CheckStats holds the statistics that [Verifier.Observe] collects.

@@ -29,22 +29,20 @@ func Of(g *guard.Guard) prometheus.Collector {
 		return OfFollower(g)
 	}
 
-	all := prometheus.NewRegistry() // A registry is also a collector.
-	all.MustRegister(tokenmetrics.OfVerifier(g.Verifier()))
+	all := ofGuard(g)
 	if isMember {
-		all.MustRegister(membermetrics.Of(member))
+		all.MustRegister(promtable.Without(membermetrics.Of(member), ready.Name))
 	}
 	return all
 }
 
 // OfFollower returns the metrics of g and its node. If g is not a follower, registering the result fails.
 func OfFollower(g *guard.Guard) prometheus.Collector {
-	all := prometheus.NewRegistry() // A registry is also a collector.
-	all.MustRegister(tokenmetrics.OfVerifier(g.Verifier()))
+	all := ofGuard(g)
 
 	switch node := g.Node().(type) {
 	case *follower.Node:
-		all.MustRegister(followermetrics.Of(node))
+		all.MustRegister(promtable.Without(followermetrics.Of(node), ready.Name))
 	case interface{ Promise() error }:
 		all.MustRegister(promtable.Of(node.Promise, withoutParent))
 	default:
@@ -53,6 +51,20 @@ func OfFollower(g *guard.Guard) prometheus.Collector {
 		})
 	}
 	return all
+}
+
+// ofGuard returns the metrics that every guard has. A registry is also a collector.
+func ofGuard(g *guard.Guard) *prometheus.Registry {
+	all := prometheus.NewRegistry()
+	all.MustRegister(tokenmetrics.OfVerifier(g.Verifier()), promtable.Of(g.Host().IsReady, []promtable.Row[bool]{ready}))
+	return all
+}
+
+// ready replaces the node's metric of that name, because a guard with a ready node can still be unable to check tokens.
+var ready = promtable.Row[bool]{
+	Name:   "ready",
+	Help:   "1 if the node is ready to answer checks and is not shutting down.",
+	Values: func(isReady bool, put promtable.Put) { put(isReady) },
 }
 
 // withoutParent describes the node of RESCIND_CLUSTER_FOLLOW=none, which has nothing else to report.

@@ -2,10 +2,14 @@ package guardmetrics_test
 
 import (
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"rescind/cluster"
@@ -13,12 +17,15 @@ import (
 	"rescind/guard"
 	"rescind/guard/followguard"
 	"rescind/guard/guardmetrics"
+	"rescind/guard/sqlguard"
 	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/sqlmodel"
 	"rescind/internal/testing/storetest"
+	"rescind/token"
 )
 
-// These tests have no database. Package e2e/alerts shows that the gauge follows a lease.
+// These tests have no real database. Package e2e/alerts shows that the gauge follows a lease.
 
 const (
 	guaranteed = "rescind_next_request_guaranteed"
@@ -117,4 +124,60 @@ func TestGuardWithoutParent(t *testing.T) {
 	check(t, err)
 	defer g.Close()
 	wantNoGuarantee(t, g)
+	wantReady(t, g, true)
+}
+
+// wantReady fails the test unless the probe and the metric agree.
+func wantReady(t *testing.T, g *guard.Guard, want bool) {
+	t.Helper()
+	probe := httptest.NewRecorder()
+	g.Ready(probe, httptest.NewRequest(http.MethodGet, "/ready", nil))
+	metric := gauges(t, guardmetrics.Of(g))["rescind_ready"]
+	if (probe.Code == http.StatusOK) != want || (metric == 1) != want {
+		t.Errorf("the probe answers %d and rescind_ready is %v, but ready should be %v", probe.Code, metric, want)
+	}
+}
+
+func TestAServiceThatLacksTheListsClaimIsNotReadyAndCountsIts503s(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, database := t.Context(), new(sqlmodel.Database)
+		open := func(userClaim string) *guard.Guard {
+			cfg := settings(nil)
+			cfg.DB = database.Connect(t).DB
+			cfg.UserClaim = userClaim
+			g, err := sqlguard.Open(ctx, cfg)
+			check(t, err)
+			t.Cleanup(func() { g.Close() })
+			time.Sleep(time.Second) // A new list refuses the tokens of its first second.
+			return g
+		}
+
+		api := open("id")
+		own := guard.Claims{User: "ada", IssuedAt: time.Now(), ExpiresAt: time.Now().Add(time.Hour)}
+		claims := jwt.MapClaims{"sub": "ada", "id": "ada", "iat": own.IssuedAt.Unix(), "exp": own.ExpiresAt.Unix()}
+		raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(settings(nil).Secret)
+		check(t, err)
+		own.Raw = raw
+		_, err = api.Check(ctx, raw)
+		check(t, err)
+		time.Sleep(time.Second)
+		wantReady(t, api, true)
+
+		service := open("")
+		wantReady(t, service, false)
+		check(t, service.Suspend(ctx, "eve")) // It could also be a script.
+
+		request := httptest.NewRequest(http.MethodGet, "/", nil)
+		request.Header.Set("Authorization", "Bearer "+raw)
+		service.Protect(http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(), request)
+		_, _ = service.Check(ctx, raw) // The count shows the results.
+		_, _ = service.ParseWithClaims(ctx, raw, jwt.MapClaims{})
+		_ = service.CheckClaims(ctx, own)
+		if counts := service.Verifier().Report().CheckStats().Results; counts[token.ResultUnknown] != 4 {
+			t.Errorf("four checks got 503, but the counts are %v", counts)
+		}
+
+		check(t, api.Close())
+		wantReady(t, api, false)
+	})
 }

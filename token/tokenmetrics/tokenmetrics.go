@@ -36,7 +36,7 @@ type (
 )
 
 var ofVerifier = []metric[*token.Verifier]{
-	{"checks_total", "Token checks by /v1/check, the middleware and the interceptors, by result.", "result",
+	{"checks_total", "Token checks, by result. Those with the results stale, behind and unknown got 503.", "result",
 		func(s *token.Verifier, put put) {
 			for result, n := range s.Report().CheckStats().Results {
 				put(n, result.String())

@@ -52,6 +52,7 @@ type Endpoints struct {
 
 	Version  string
 	Settings func() diagnosis.Settings  // nil means that the settings are never reloaded
+	Status   func() cluster.Status      // returns the status of the node and its verifier
 	Problems func() []diagnosis.Problem // returns the node's current problems
 
 	Draining func() bool

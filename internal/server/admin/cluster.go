@@ -159,7 +159,7 @@ type bucketJSON struct {
 
 // GetCluster serves GET /v1/cluster, which reports the node's status and its view of the cluster.
 func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
-	st := e.Node.Status()
+	st := e.Status()
 	status := ClusterStatus{
 		Cluster:     st.Cluster,
 		Identity:    st.Identity,

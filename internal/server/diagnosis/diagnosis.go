@@ -121,7 +121,7 @@ func Problems(v View) []Problem {
 
 func applyRules(v View) (found []Problem) {
 	for _, rule := range []func(View) []Problem{
-		readiness, reach, crowd, members, clocks, limits, certificates, issuers, transports, counted, uses, reasons,
+		notReady, reach, crowd, members, clocks, limits, certificates, issuers, transports, counted, uses, reasons,
 		revocationWarnings, suspensions, misfit,
 	} {
 		found = append(found, rule(v)...)

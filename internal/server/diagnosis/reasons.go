@@ -7,9 +7,29 @@ import (
 // notAcknowledged is the consequence of every fault of the store.
 const notAcknowledged = "New logouts get 503 and take effect only on the nodes that they reach. Checks continue. "
 
-// reasonAdvice has a row for each kind of reason; a test compares it with cluster's list. After a change, regenerate
-// the reference page as for findings.
+// reasonAdvice has a row for each kind of reason, of the verifier and of the node. A test compares it with cluster's
+// list. After a change, regenerate the reference page as for findings.
 var reasonAdvice = map[cluster.ReasonKind]advice{
+	reasonMismatch: {
+		severity: Critical,
+		when:     "The names or claims of this node's issuers do not match those of the stored revocations.",
+		meaning:  "This node would miss logouts and bans, so it is not ready, and its checks get 503.",
+		do: "Give this node the name or claim that the reason quotes, or declare the change. A restart with the same " +
+			"settings does not help. See docs/library/names.md.",
+	},
+	reasonNoKeys: {
+		severity: Critical,
+		when:     "This node has not fetched the keys of any issuer.",
+		meaning:  "This node is not ready, and its checks get 503.",
+		do:       "Check that this node can reach the issuer's JWKS URL. The log has the error.",
+	},
+	reasonChecksRefused: {
+		severity: Critical,
+		when:     "A check got 503 in the last five minutes, although this node is ready and in touch.",
+		meaning:  "Similar tokens get 503 too, and their clients keep them.",
+		do: "Fix the cause that the finding quotes: add the claim to the tokens, correct the issuer's settings, or " +
+			"restore the connection to the issuer or the database. 'rescind check --explain' tests a token.",
+	},
 	cluster.ReasonFailed: {
 		severity: Critical,
 		when:     "The node has failed.",
@@ -319,7 +339,7 @@ func reasons(v View) (found []Problem) {
 		a, ok := reasonAdvice[r.Kind]
 		switch {
 		case !v.Ready && r.Kind != cluster.ReasonOtherCluster:
-			// The readiness rule reports the reason. Operators watch for the finding other-cluster by its name.
+			// The rule notReady reports the reason. Operators watch for the finding other-cluster by its name.
 		case a.reportedAs != "":
 		case ok:
 			found = append(found, a.problem(string(r.Kind)).describe("This node reports: %s.", r.Text))

@@ -12,7 +12,7 @@ import (
 	"rescind/internal/network/delivery"
 )
 
-func readiness(v View) []Problem {
+func notReady(v View) []Problem {
 	switch {
 	case v.Draining:
 		return []Problem{finding("draining")}
@@ -29,7 +29,7 @@ func readiness(v View) []Problem {
 func reach(v View) []Problem {
 	switch {
 	case !v.Ready:
-		return nil // the readiness rule reports it
+		return nil // the rule notReady reports it
 	case cluster.Has(v.Reasons, cluster.ReasonNoMajority):
 		return nil // that reason reports it
 	case !v.Staleness.Known:

@@ -24,7 +24,7 @@ func (f *router) front(w http.ResponseWriter, r *http.Request) {
 
 func (a *API) newDashboard() *dashboard.Dashboard {
 	return dashboard.New(dashboard.Config{
-		Node: a.cfg.Node, Version: a.cfg.Version, Links: a.cfg.Links, Logger: a.log,
+		Node: checkingNode{Node: a.cfg.Node, api: a}, Version: a.cfg.Version, Links: a.cfg.Links, Logger: a.log,
 		Draining: a.draining.Load, Drained: a.drained, Certificates: a.cfg.Certificates, Issuers: a.issuers,
 		Admit: a.admit, Explain: a.cfg.Verifier.Report().Explain, RevocationWarnings: a.revocationWarnings,
 		Misfit:         a.cfg.Verifier.NameKeeper().Problem,

@@ -10,6 +10,7 @@ import (
 	"rescind/internal/base/telemetry"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/internal/replica"
+	"rescind/internal/server/diagnosis"
 	"rescind/internal/server/wire"
 )
 
@@ -36,7 +37,7 @@ type readiness struct {
 }
 
 func (a *API) readyz(w http.ResponseWriter, _ *http.Request) {
-	writeReadiness(w, a.readiness(a.cfg.Node.Status()))
+	writeReadiness(w, a.readiness(a.status()))
 }
 
 // readyzFresh is like readyz, but also fails while the node refuses checks as stale. A node that never does so fails it
@@ -44,7 +45,7 @@ func (a *API) readyz(w http.ResponseWriter, _ *http.Request) {
 func (a *API) readyzFresh(w http.ResponseWriter, _ *http.Request) {
 	most := cmp.Or(a.logout.Node.MaxStaleness(), replica.DefaultMaxStaleness)
 	isRefusing := nodeapi.RefusesAsStale(a.cfg.Node)
-	st := a.cfg.Node.Status()
+	st := a.status()
 	ready := a.readiness(st)
 	switch {
 	case !isRefusing && !st.ServesStale:
@@ -75,7 +76,7 @@ func writeReadiness(w http.ResponseWriter, ready readiness) {
 }
 
 // Ready reports whether /readyz answers 200.
-func (a *API) Ready() bool { return a.readiness(a.cfg.Node.Status()).Ready }
+func (a *API) Ready() bool { return a.readiness(a.status()).Ready }
 
 func (a *API) readiness(st cluster.Status) readiness {
 	ready := readiness{
@@ -83,32 +84,24 @@ func (a *API) readiness(st cluster.Status) readiness {
 		Reasons:     cluster.Words(st.Reasons),
 		StalenessMS: wire.MillisOrNull(st.Staleness.Bound, st.Staleness.Known),
 	}
-	if a.lacksAllKeys() {
-		ready.fail("this node can verify no token, because it has not fetched the keys of any issuer; if this " +
-			"persists, see the log and check that the node can reach the issuers")
-	}
-	if st.Ready && !a.cfg.Verifier.NameKeeper().IsAdmitted() {
-		ready.fail("the issuers have not passed their comparison with the stored revocations; see the log")
-	}
 	if a.draining.Load() {
 		ready.fail("draining")
 	}
 	return ready
 }
 
-// lacksAllKeys reports whether the node trusts issuers of access tokens and has never fetched the keys of any. Such a
-// node answers every check with 503, so a rollout must not replace working nodes with it. One issuer with keys is
-// enough, or an outage of one issuer would take the others down. Replication does not depend on this.
-func (a *API) lacksAllKeys() bool {
-	lacks := false
-	for _, issuer := range a.cfg.Verifier.Report().Issuers() {
-		if issuer.EventsOnly {
-			continue
-		}
-		if issuer.Keys.URL == "" || issuer.Keys.Keys > 0 {
-			return false
-		}
-		lacks = true
-	}
-	return lacks
+// status returns the node's status together with that of its verifier. The probes, GET /v1/cluster, the dashboard and
+// the metrics all read it, so that they agree. It asks the node first, because a verifier reports no mismatch while its
+// node loads.
+func (a *API) status() cluster.Status {
+	st := a.cfg.Node.Status()
+	return diagnosis.WithVerifier(st, a.cfg.Verifier.Readiness())
 }
+
+// checkingNode is the API's node, with the status of API.status.
+type checkingNode struct {
+	Node
+	api *API
+}
+
+func (n checkingNode) Status() cluster.Status { return n.api.status() }

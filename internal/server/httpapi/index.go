@@ -23,7 +23,7 @@ func (f *router) index(w http.ResponseWriter) {
 }
 
 func (a *API) readyLine() string {
-	ready := a.readiness(a.cfg.Node.Status())
+	ready := a.readiness(a.status())
 	line := "ready"
 	if !ready.Ready {
 		line = "not ready"

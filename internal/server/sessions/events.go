@@ -29,7 +29,7 @@ func (e *Endpoints) GetSessionEvents(w http.ResponseWriter, r *http.Request) err
 	wait, err := e.pollTime(r)
 	var verified *token.Verified
 	if err == nil {
-		verified, err = e.verifyBearer(r)
+		verified, err = e.Verifier.Observe(r.Context(), func() (*token.Verified, error) { return e.verifyBearer(r) })
 	}
 	if err != nil {
 		return err

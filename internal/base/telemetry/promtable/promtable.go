@@ -5,6 +5,7 @@ package promtable
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,6 +56,19 @@ func OfEach[S any, R ~Row[S]](look func() []S, rows []R) prometheus.Collector {
 		t.descs = append(t.descs, prometheus.NewDesc("rescind_"+m.Name, m.Help, strings.Fields(m.Labels), nil))
 	}
 	return t
+}
+
+// Without removes the row with the given name from c, and returns c. c must come from this package, and must not be
+// registered yet.
+func Without(c prometheus.Collector, name string) prometheus.Collector {
+	c.(interface{ remove(name string) }).remove(name)
+	return c
+}
+
+func (t *table[S]) remove(name string) {
+	i := slices.IndexFunc(t.rows, func(r Row[S]) bool { return r.Name == name })
+	t.rows = slices.Delete(t.rows, i, i+1)
+	t.descs = slices.Delete(t.descs, i, i+1)
 }
 
 // Each turns rows that read an element into rows that read a source. They apply to every element that list finds in
