@@ -6,7 +6,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'process_start_time_seconds{job="rescind",instance="a"}', values: '100x8 200x8 300x8 400x8'}
-      - {series: 'rescind_build_info{job="rescind",instance="a",version="v1"}', values: '1x36'}
+      - {series: 'rescind_ready{job="rescind",instance="a"}', values: '1x36'}
       - {series: 'process_start_time_seconds{job="another",instance="a"}', values: '100x8 200x8 300x8 400x8'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="RescindRestarts", alertstate="firing"})
@@ -16,7 +16,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'process_start_time_seconds{job="rescind",instance="a"}', values: '100x8 200x36'}
-      - {series: 'rescind_build_info{job="rescind",instance="a",version="v1"}', values: '1x36'}
+      - {series: 'rescind_ready{job="rescind",instance="a"}', values: '1x36'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="RescindRestarts", alertstate="firing"})
         eval_time: 8m
@@ -41,7 +41,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="shop",instance="a"}', values: '0x20'}
-      - {series: 'rescind_build_info{job="shop",instance="a"}', values: '1 1 stale'}
+      - {series: 'rescind_ready{job="shop",instance="a"}', values: '1 1 stale'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="RescindDown", alertstate="firing"})
         eval_time: 5m
@@ -51,28 +51,79 @@ tests:
     input_series:
       - {series: 'up{job="shop",instance="a"}', values: '1x20'}
       - {series: 'up{job="other",instance="a"}', values: '0x20'}
-      - {series: 'rescind_build_info{job="shop",instance="a"}', values: '1x20'}
+      - {series: 'rescind_ready{job="shop",instance="a"}', values: '1x20'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="RescindDown", alertstate="firing"})
         eval_time: 5m
         exp_samples: []
-  - name: RescindNotReady fires
+  - name: RescindChecksRefused fires once for each replica that is not ready or keeps answering 503
     interval: 15s
     input_series:
-      - {series: 'rescind_ready{job="rescind",instance="a"}', values: '0x20'}
+      - {series: 'rescind_ready{job="shop",instance="mismatch"}', values: '0x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="mismatch",result="unknown"}', values: '0+9x40'}
+      - {series: 'rescind_ready{job="shop",instance="idle"}', values: '0x40'}
+      - {series: 'rescind_ready{job="shop",instance="claim"}', values: '1x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="claim",result="unknown"}', values: '0+1x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="claim",result="valid"}', values: '0+9000x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="strict",result="stale"}', values: '0+1x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="strict",result="unknown"}', values: '0+1x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="version",result="behind"}', values: '0+1x40'}
     promql_expr_test:
-      - expr: count(ALERTS{alertname="RescindNotReady", alertstate="firing"})
-        eval_time: 10m
+      - expr: count(ALERTS{alertname="RescindChecksRefused", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{labels: '{}', value: 5}]
+  - name: RescindChecksRefused fires for a replica with one request in five minutes
+    interval: 15s
+    input_series:
+      - {series: 'rescind_checks_total{job="shop",instance="a",result="unknown"}', values: '0x3 1x19 2x19'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindChecksRefused", alertstate="firing"})
+        eval_time: 7m15s
         exp_samples: [{labels: '{}', value: 1}]
-  - name: RescindNotReady is silent
+  - name: RescindChecksRefused is silent for a start, a stop, a burst and other results
     interval: 15s
     input_series:
-      - {series: 'rescind_ready{job="rescind",instance="a"}', values: '0x4 1x20'}
+      - {series: 'rescind_ready{job="shop",instance="starting"}', values: '0x10 1x30'}
+      - {series: 'rescind_ready{job="shop",instance="stopping"}', values: '1x10 0 stale'}
+      - {series: 'rescind_checks_total{job="shop",instance="burst",result="unknown"}', values: '0x8 40 80x32'}
+      - {series: 'rescind_checks_total{job="shop",instance="burst",result="revoked"}', values: '0+5x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="burst",result="invalid"}', values: '0+5x40'}
     promql_expr_test:
-      - expr: count(ALERTS{alertname="RescindNotReady", alertstate="firing"})
+      - expr: count_over_time(ALERTS{alertname="RescindChecksRefused", alertstate="firing"}[10m])
         eval_time: 10m
         exp_samples: []
-  - name: RescindChecksRefused fires
+  - name: RescindRefuses fires when the list is full
+    interval: 15s
+    input_series:
+      - {series: 'rescind_revocations_refused_total{job="shop",instance="a",reason="full"}', values: '0x4 1x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindRefuses", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: RescindLogoutsLost fires for lost rows and for a new list, and ends while old tokens keep coming
+    interval: 15s
+    input_series:
+      - {series: 'rescind_store_stream_losses_total{job="restored",instance="a"}', values: '0x8 1x200'}
+      - {series: 'rescind_store_stream_losses_total{job="restored",instance="b"}', values: '0x8 1x200'}
+      - {series: 'rescind_checks_total{job="dropped",instance="a",result="predated"}', values: '0x8 1+1x200'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindLogoutsLost", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{}', value: 2}]
+      - expr: count(ALERTS{alertname="RescindLogoutsLost", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: []
+  - name: RescindLogoutsLost is silent
+    interval: 15s
+    input_series:
+      - {series: 'rescind_store_stream_losses_total{job="shop",instance="a"}', values: '1x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="a",result="predated"}', values: '7x20 0x20'}
+      - {series: 'rescind_checks_total{job="shop",instance="a",result="revoked"}', values: '0+1x40'}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="RescindLogoutsLost", alertstate="firing"}[10m])
+        eval_time: 10m
+        exp_samples: []
+  - name: RescindChecksRefused fires for a replica that is out of touch
     interval: 15s
     input_series:
       - {series: 'rescind_out_of_touch{job="rescind",instance="a"}', values: '0x4 1x20'}
@@ -272,22 +323,6 @@ tests:
     promql_expr_test:
       - expr: count(ALERTS{alertname="RescindCallersNearLimit", alertstate="firing"})
         eval_time: 25m
-        exp_samples: []
-  - name: RescindFull fires
-    interval: 15s
-    input_series:
-      - {series: 'rescind_revocations_refused_total{job="rescind",instance="a",reason="full"}', values: '0+1x20'}
-    promql_expr_test:
-      - expr: count(ALERTS{alertname="RescindFull", alertstate="firing"})
-        eval_time: 4m
-        exp_samples: [{labels: '{}', value: 1}]
-  - name: RescindFull is silent
-    interval: 15s
-    input_series:
-      - {series: 'rescind_revocations_refused_total{job="rescind",instance="a",reason="invalid"}', values: '0+1x20'}
-    promql_expr_test:
-      - expr: count(ALERTS{alertname="RescindFull", alertstate="firing"})
-        eval_time: 4m
         exp_samples: []
   - name: RescindRefuses fires
     interval: 15s
@@ -878,18 +913,6 @@ tests:
         exp_samples: []
       - expr: count(ALERTS{alertname="RescindListProvisional", alertstate="firing"})
         eval_time: 2m
-        exp_samples: [{labels: '{}', value: 1}]
-  - name: RescindMinority fires once it lasts
-    interval: 1m
-    input_series:
-      - {series: 'rescind_minority{job="api",instance="a"}', values: '1x20'}
-      - {series: 'rescind_minority{job="api",instance="b"}', values: '0x20'}
-    promql_expr_test:
-      - expr: count(ALERTS{alertname="RescindMinority", alertstate="firing"})
-        eval_time: 105s
-        exp_samples: []
-      - expr: count(ALERTS{alertname="RescindMinority", alertstate="firing"})
-        eval_time: 3m
         exp_samples: [{labels: '{}', value: 1}]
   - name: RescindSecretsDiffer fires once it lasts
     interval: 1m

@@ -39,11 +39,12 @@ type fixture struct {
 	dir, program string
 	admin        string // the token
 	prometheus   string // its address
+	rules        string // what it evaluates
 	nodes        []*node
 }
 
 func newFixture(t *testing.T, program string) *fixture {
-	f := &fixture{T: t, dir: t.TempDir(), program: program}
+	f := &fixture{T: t, dir: t.TempDir(), program: program, rules: fixtures.ReadText(t, rulesFile)}
 	f.rescind("keys", "generate", "--dir", ".")
 	f.admin = strings.TrimSpace(fixtures.ReadText(t, f.path("admin.token")))
 	return f

@@ -2,7 +2,8 @@
 
 // Package alerts_test runs the alert matrix. For each alert it causes a fault in real nodes, waits
 // until Prometheus fires the alert by rules.yml, does what the alert's runbook says, and waits until
-// no alert is left. Only the rules' durations are shortened; their thresholds stay.
+// no alert is left. Only the rules' durations are shortened; their thresholds stay. essential_test.go does the same
+// for the faults of the manual's table, with only the six alerts that the manual shows.
 //
 // It takes a quarter of an hour, and root, prometheus and strace: run `.ci/step alerts`.
 package alerts_test
@@ -45,8 +46,8 @@ var matrix = []drill{
 	{"crash loop", advice{"RescindRestarts": "Free disk space"}, crashLoop},
 	{"machine lost", advice{"RescindStale": "`rescind members forget NAME` against every other"}, machineLost},
 	{"majority lost", advice{
-		"RescindNotReady": "Bring back the peers",
-		"RescindStale":    "Bring back a majority",
+		"RescindChecksRefused": "bring back a majority",
+		"RescindStale":         "Bring back a majority",
 	}, majorityLost},
 	{"minority left", advice{"RescindChecksRefused": "bring back a majority"}, minorityLeft},
 	{"isolated", advice{"RescindRefuses": "restore its peers or the network"}, isolated},
@@ -80,7 +81,6 @@ var matrix = []drill{
 		"RescindStartTimesDiffer": "the same seeds",
 		"RescindListProvisional":  "Correct `gossip.join`",
 	}, wrongSeed},
-	{"frozen majority", advice{"RescindMinority": "Restore contact"}, frozenMajority},
 	{"other lifetime", advice{"RescindLifetimesDiffer": "Finish the"}, otherLifetime},
 	{"other secret", advice{"RescindSecretsDiffer": "Roll back"}, otherSecret},
 
@@ -94,7 +94,7 @@ var matrix = []drill{
 	{"unreadable tables", advice{"RescindStoreErrors": "rebuild the node"}, unreadableTables},
 	{"full list", advice{
 		"RescindNearLimit": "raise `revocations.max`",
-		"RescindFull":      "Raise that limit on every node",
+		"RescindRefuses":   "Raise that limit on every node",
 	}, fullList},
 	{"busy caller", advice{"RescindCallersNearLimit": "`admin.rate`"}, busyCaller},
 	{"odd settings", advice{"RescindConfigInconsistent": "Deploy the same settings"}, oddSettings},
@@ -121,7 +121,7 @@ var heavy = map[string]bool{"flood": true, "unreadable tables": true}
 // TestEveryAlertHasADrill, and every drill follows what the runbook still says.
 func TestEveryAlertHasADrill(t *testing.T) {
 	drilled := map[string]bool{}
-	for _, d := range matrix {
+	for _, d := range slices.Concat(matrix, allEssentialDrills()) {
 		for alert, words := range d.advice {
 			drilled[alert] = true
 			checkRunbook(t, alert, words)

@@ -13,13 +13,12 @@ import (
 	"time"
 
 	"rescind/cmd/node/e2e/internal/launch"
-	"rescind/internal/testing/fixtures"
 )
 
 // speedup divides the durations of the rules: five minutes become ten seconds.
 const speedup = 30
 
-var ruleDuration = regexp.MustCompile(`(for: |\[)(\d+)([mhd])\b`)
+var ruleDuration = regexp.MustCompile(`(for: |offset |\[)(\d+)([mhd])\b`)
 
 // shortened keeps the proportions of the durations in rules, but waits for a minute at most.
 func shortened(rules string) string {
@@ -36,7 +35,7 @@ func shortened(rules string) string {
 }
 
 func (f *fixture) startPrometheus() {
-	f.write("rules.yml", shortened(fixtures.ReadText(f.T, rulesFile)))
+	f.write("rules.yml", shortened(f.rules))
 	f.write("prometheus.yml", `
 global: {scrape_interval: 2s, evaluation_interval: 2s}
 rule_files: [rules.yml]

@@ -30,7 +30,7 @@ Start with the log, and with 'rescind status', which names the store. A Go repli
 [settings](reference/configuration.md) as variables. In Kubernetes, 'kubectl port-forward' reaches an unready pod.
 
 Nodes catch up by themselves once the cause is fixed. An alert that counts events can keep firing for the length of its
-window, which is between five minutes and an hour.
+window, which is between two minutes and an hour.
 
 Before you restart or **rebuild a node**, find out where the list is:
 
@@ -68,6 +68,36 @@ func TestRunbooksFollowTheAlertRules(t *testing.T) {
 	}
 	if read(t, "docs/runbooks.md") != page {
 		t.Errorf("docs/runbooks.md differs from %s; edit that, and run: make generate", alertRules)
+	}
+}
+
+var (
+	// secondGroup matches the start of the alerts that the manual does not show.
+	secondGroup = regexp.MustCompile(`\n+  - name: rescind\n`)
+
+	// runbookText matches the parts of a group that only its runbooks need.
+	runbookText = regexp.MustCompile(`(?m)^ +# Section: .*\n|^ {10}(description|do): .*\n(( {12}.*)?\n)*`)
+)
+
+// TestRunbooksFirstGroupIsShown generates the group with which the page about monitoring begins, so that each rule is
+// written once.
+func TestRunbooksFirstGroupIsShown(t *testing.T) {
+	const page = "docs/library/monitoring.md"
+	_, groups, _ := strings.Cut(read(t, alertRules), "\ngroups:\n")
+	group := runbookText.ReplaceAllString("groups:\n"+secondGroup.Split(groups, 2)[0]+"\n", "")
+	if count := strings.Count(group, "- alert:"); count != 6 {
+		t.Errorf("the first group has %d alerts, but %s promises six", count, page)
+	}
+
+	text := read(t, page)
+	want := strings.Replace(text, blocksOf(text, "yaml")[0], group, 1)
+	if *update {
+		if err := os.WriteFile(root+"/"+page, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if read(t, page) != want {
+		t.Errorf("%s differs from %s; edit that, and run: make generate", page, alertRules)
 	}
 }
 
