@@ -25,7 +25,7 @@ func (g *Guard) Suspend(ctx context.Context, user string) error {
 // seconds, so does the token of a login in the first second after the end.
 func (g *Guard) SuspendUntil(ctx context.Context, user string, until time.Time) error {
 	if until.IsZero() { // The node would take it for a suspension without an end.
-		return &rescind.InvalidError{Field: "until", Problem: "is the zero time; for a ban without an end, call Suspend"}
+		return &rescind.InvalidError{Field: "until", Problem: "is zero; for a ban without an end, call Suspend"}
 	}
 	return g.decide(ctx, user, logout.Target{Action: logout.Suspend, Until: until})
 }
@@ -57,9 +57,9 @@ type UserStatus struct {
 	// rescind.MaxSuspension after the call of Suspend. Until is zero unless Suspended is set.
 	Until time.Time
 
-	// EndedBefore says that the tokens dated up to and including this time were ended by "log out everywhere" or a former
-	// ban. An operator's logout of all users counts too. It is zero if no tokens were ended, or if the logout's record has
-	// expired with them. While Suspended is set, it omits the user's earlier logouts and bans, which the ban covers.
+	// EndedBefore says that the tokens dated up to and including this time were ended by "log out everywhere" or a
+	// former ban. An operator's logout of all users counts too. It is zero if no tokens were ended, or if the logout's
+	// record has expired with them. While Suspended is set, it omits the user's earlier logouts and bans.
 	EndedBefore time.Time
 }
 
@@ -97,10 +97,13 @@ func (g *Guard) UserStatus(user string) (UserStatus, error) {
 
 // endedBy returns UserStatus.EndedBefore for the record with the latest cutoff.
 func (g *Guard) endedBy(record rescind.Record) time.Time {
-	switch {
-	case record.IssuedBefore == rescind.Ever: // A withdrawn issuer's new tokens are refused too, while the record lasts.
+	// A withdrawn issuer's new tokens are refused too, while the record lasts.
+	if record.IssuedBefore == rescind.Ever {
 		return record.ExpiresAt.Time()
-	case g.node.Check(rescind.Token{IssuedAt: record.IssuedBefore}) == rescind.Predated: // A new list has such a record.
+	}
+
+	// A new list stores its start as a logout of all users, for readers that know no start time.
+	if g.node.Check(rescind.Token{IssuedAt: record.IssuedBefore}) == rescind.Predated {
 		return time.Time{}
 	}
 	return record.IssuedBefore.Time()

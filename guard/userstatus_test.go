@@ -206,11 +206,12 @@ func TestSuspendUntilKeepsTenantsApart(t *testing.T) {
 
 func TestSuspendUntilWithAnOwnParser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := must(guard.New(t.Context(), rescindtest.NewNode(time.Now), guard.Config{OwnParser: true, Lifetime: lifetime}))
+		cfg := guard.Config{OwnParser: true, Lifetime: lifetime}
+		g := must(guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg))
 		defer g.Close()
 		logIn := func() guard.Claims {
 			now := time.Now()
-			return guard.Claims{Raw: now.String(), User: "ada", Session: "s", IssuedAt: now, ExpiresAt: now.Add(time.Hour)}
+			return guard.Claims{Raw: now.String(), User: "ada", IssuedAt: now, ExpiresAt: now.Add(time.Hour)}
 		}
 
 		during, end := logIn(), wholeSecondsAhead(time.Minute)

@@ -42,10 +42,12 @@ func _(mux *http.ServeMux, g *guard.Guard) {
 }
 
 // add-logout.md
-func _(ctx context.Context, g *guard.Guard) (err error) {
+func _(ctx context.Context, g *guard.Guard) (_ guard.UserStatus, err error) {
 	err = g.Suspend(ctx, "alice")
+	err = g.SuspendUntil(ctx, "alice", time.Now().AddDate(0, 0, 7)) // A later call replaces the end.
 	err = g.Reinstate(ctx, "alice")
-	return err
+	status, err := g.UserStatus("alice") // Is she banned, until when, and which of her tokens have ended?
+	return status, err
 }
 
 // database.md
