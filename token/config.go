@@ -3,6 +3,7 @@ package token
 import (
 	"crypto"
 	"encoding/json"
+	"encoding/xml"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -418,6 +419,16 @@ func (c TrustedIssuer) MarshalJSON() ([]byte, error) {
 
 	type fields TrustedIssuer // This type has no MarshalJSON.
 	return json.Marshal(fields(c))
+}
+
+// MarshalXML refuses the same values as MarshalJSON.
+func (c TrustedIssuer) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
+	if name := c.fieldWithoutJSON(); name != "" {
+		return fmt.Errorf("token: XML cannot carry this TrustedIssuer.%s; clear it in a copy", name)
+	}
+
+	type fields TrustedIssuer // This type has no MarshalXML.
+	return e.EncodeElement(fields(c), start)
 }
 
 // fieldWithoutJSON returns the name of a field that JSON would lose or must not show, or "".

@@ -1,6 +1,7 @@
 package leaks_test
 
 import (
+	"encoding/xml"
 	"fmt"
 	"log/slog"
 	"reflect"
@@ -66,7 +67,7 @@ func withoutExportedFields(pointer any) any {
 // exceptions, which the comment of guard.Config states:
 //
 //   - Where fmt calls no method, it shows a secret in an exported field.
-//   - The JSON handler shows a nested value whose purpose is to carry a secret as JSON.
+//   - The JSON handler shows a nested value whose purpose is to carry a secret as JSON. XML carries such a value too.
 func TestPrintingShowsNoSecret(t *testing.T) {
 	b := &bed{t: t, secrets: map[string][]byte{}}
 	closed, open, documents := b.closedValues(), b.openValues(), b.documents()
@@ -89,6 +90,12 @@ func TestPrintingShowsNoSecret(t *testing.T) {
 		for _, n := range nestingsOf(withoutExportedFields(pointer)) {
 			s.print(pointer, n, formats)
 			s.log(pointer, n, true)
+		}
+	}
+
+	for _, pointer := range slices.Concat(closed, open) {
+		for _, n := range nestingsOf(pointer) {
+			s.encodeXML(pointer, n)
 		}
 	}
 
@@ -151,6 +158,15 @@ func (s *search) log(pointer any, n nesting, withJSON bool) {
 		slog.New(handler).With("attached", n.value).Info("", "value", n.value, slog.Group("group", "member", n.value))
 		s.scan(pointer, fmt.Sprintf("%T of %s", handler, n.name), output.String())
 	}
+}
+
+// encodeXML also searches the error, and what the encoder has written before it.
+func (s *search) encodeXML(pointer any, n nesting) {
+	var output strings.Builder
+	encoder := xml.NewEncoder(&output)
+	err := encoder.Encode(n.value)
+	encoder.Flush()
+	s.scan(pointer, "XML of "+n.name, fmt.Sprint(output.String(), err))
 }
 
 func (s *search) scan(pointer any, how, output string) {

@@ -11,6 +11,7 @@
 package secret
 
 import (
+	"encoding/xml"
 	"fmt"
 	"io"
 	"log/slog"
@@ -56,13 +57,20 @@ func (u Unprinted[P]) Format(f fmt.State, _ rune) { io.WriteString(f, u.String()
 // LogValue returns the struct's name.
 func (u Unprinted[P]) LogValue() slog.Value { return slog.StringValue(u.String()) }
 
-// Redacted is like Unprinted, and also refuses to encode the struct as JSON. The JSON handler of log/slog encodes a
-// nested struct, so JSON must not show the secret. To leave the secret out instead would lose it in silence.
+// Redacted is like Unprinted, and also refuses to encode the struct as JSON or XML. The JSON handler of log/slog
+// encodes a nested struct, and web frameworks send one in either form, so neither must show the secret. To leave the
+// secret out instead would lose it in silence.
 type Redacted[P any] struct{ Unprinted[P] }
 
 // MarshalJSON returns an error.
 func (Redacted[P]) MarshalJSON() ([]byte, error) {
 	return nil, NoJSON[P]("encode the fields that you need in a type of your own")
+}
+
+// MarshalXML returns an error.
+func (Redacted[P]) MarshalXML(*xml.Encoder, xml.StartElement) error {
+	return fmt.Errorf("%v can hold a secret, and has no XML form; encode the fields that you need in a type of your own",
+		Named[P]{})
 }
 
 // NoJSON returns the error of a struct that cannot be encoded. P points to it, and advice says what to do instead.
