@@ -16,6 +16,7 @@ import (
 var inFields = func() *strings.Replacer {
 	pairs := []string{
 		"the issuer's subject-claim (in Go, TrustedIssuer.SubjectClaim or guard.Config.UserClaim)", "guard.Config.UserClaim",
+		"hs256-more-secret-files (OtherSecrets in Go)", "guard.Config.OtherSecrets",
 		" in tokens.issuers", "",
 		"tokens.issuers", "guard.Config.Issuer",
 		"tokens.max-lifetime", "guard.Config.Lifetime",

@@ -30,6 +30,7 @@ func TestAttackPublicKeyAsSecretIsRefusedAtLoad(t *testing.T) {
 		"SSH":                "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKuY7zK8Ts2H5P5vXz",
 		"short":              "0123456789abcdefghijklmnopqrstu",
 		"repeated":           strings.Repeat("secret", 10),
+		"a repeated pattern": "12345678901234567890123456789012",
 		"jwt.io":             "a-string-secret-at-least-256-bits-long",
 		"too short for 512":  testSecret,
 		"empty after a file": "\n",

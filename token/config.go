@@ -156,7 +156,7 @@ type TrustedIssuer struct {
 	HS256SecretEncoding string `json:"hs256-secret-encoding" yaml:"hs256-secret-encoding"`
 
 	// AllowShortSecret accepts secrets of 16 bytes or more, and logs a warning. Anyone who has a token can try to
-	// guess the secret offline, so published and trivial secrets stay refused.
+	// guess the secret offline, so a published secret, or a short one that looks typed, stays refused.
 	AllowShortSecret bool `json:"allow-short-secret" yaml:"allow-short-secret"`
 
 	// SessionClaim, SubjectClaim and ClientClaim name the claims that the issuer uses instead of sid, sub and

@@ -126,3 +126,23 @@ func TestRefusedKeyFilesNameTheCause(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileWithARepeatedPatternServesOnlyARotation(t *testing.T) {
+	weak, good := savedAs(t, "12345678901234567890123456789012\n"), savedAs(t, testSecret)
+	start := func(main string, more ...string) error {
+		issuer := hsIssuer()
+		issuer.HS256Secret, issuer.HS256SecretFile, issuer.HS256MoreSecretFiles = nil, main, more
+		v, err := NewVerifier(t.Context(), VerifierConfig{Issuers: []TrustedIssuer{issuer}, Checker: newNode(atEpoch)})
+		if err == nil {
+			v.Close()
+		}
+		return err
+	}
+
+	if err := start(weak, good); err == nil || !strings.Contains(err.Error(), "hs256-more-secret-files") {
+		t.Errorf("as the main secret, the pattern gets %v, want the cure", err)
+	}
+	if err := start(good, weak); err != nil {
+		t.Errorf("as a further secret, the pattern gets %v", err)
+	}
+}

@@ -79,7 +79,7 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 		stored := jwks.TrimNewline(content)
 		if meant := meantSecret(content); s.add(stored) != nil {
 			err = s.add(meant)
-		} else if key, _ := s.decode(meant); !bytes.Equal(key, s.keys[len(s.keys)-1]) {
+		} else if key, _ := s.decode(meant); !bytes.Equal(key, s.last()) {
 			ambiguous = append(ambiguous, content)
 		}
 		switch advice := extraTextAdvice(stored); {
@@ -87,17 +87,22 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 			return nil, fmt.Errorf("%w; %s", err, advice)
 		case err != nil:
 			return nil, err
+		case path == c.HS256SecretFile && keys.RepeatsPattern(s.last()):
+			return nil, keys.ErrPattern
 		case advice != "":
 			log.Warn("an HMAC secret file is used whole, so tokens signed with only a part of it are refused; "+advice,
 				"issuer", c.Issuer)
 		}
 	}
-	for _, secret := range slices.Concat([][]byte{c.HS256Secret}, c.HS256MoreSecrets) {
+	for i, secret := range slices.Concat([][]byte{c.HS256Secret}, c.HS256MoreSecrets) {
 		if secret == nil {
 			continue
 		}
 		if err := s.add(secret); err != nil {
 			return nil, err
+		}
+		if isMain := i == 0; isMain && keys.RepeatsPattern(s.last()) {
+			return nil, keys.ErrPattern
 		}
 	}
 	for _, content := range ambiguous { // These come last, so that they never take the place of another secret.
@@ -124,7 +129,22 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 		}
 		s.set.Keys = append(s.set.Keys, &jwks.Key{Type: jwks.TypeSymmetric, Public: key})
 	}
+	if s.hasPattern() { // A further secret is not refused, or nobody could rotate away from it.
+		log.Warn("one of the further HMAC secrets repeats a short pattern, so anybody may guess it and sign tokens; "+
+			"remove it as soon as its tokens have expired", "issuer", c.Issuer)
+	}
 	return s.set, nil
+}
+
+// last returns the key that was added last.
+func (s *secretKeys) last() []byte { return s.keys[len(s.keys)-1] }
+
+// hasPattern reports whether one of the secrets repeats a short pattern.
+func (s *secretKeys) hasPattern() bool {
+	return slices.ContainsFunc(s.set.Keys, func(key *jwks.Key) bool {
+		secret, _ := key.Public.([]byte)
+		return keys.RepeatsPattern(secret)
+	})
 }
 
 func (c TrustedIssuer) hasSecretFiles() bool {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestOpenNeedsADatabase(t *testing.T) {
-	_, err := Open(t.Context(), guard.Config{Secret: []byte(strings.Repeat("0123456789", 4)), Lifetime: time.Hour})
+	_, err := Open(t.Context(), guard.Config{Secret: []byte("q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1u"), Lifetime: time.Hour})
 	if err == nil || !strings.Contains(err.Error(), "guard.Config.DB is nil") {
 		t.Errorf("Open without a database: %v", err)
 	}
