@@ -3,6 +3,7 @@ package guard_test
 import (
 	"bytes"
 	"net/http"
+	"strings"
 	"testing"
 
 	"rescind/guard"
@@ -47,5 +48,29 @@ func TestAnotherSiteLogsOutTheTokenInItsOwnHeader(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+// Over plain HTTP, the site's own form with "Referrer-Policy: no-referrer" sends the same headers as another site's.
+func TestAFormThatHidesItsOriginIsRefusedWithTheCause(t *testing.T) {
+	cfg := guard.Config{TokenFrom: []token.Extractor{token.FromCookie("jwt")}}
+	withGuard(t, cfg, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
+		raw := mint(claims{"sub": "ada", "sid": "phone"})
+		header := http.Header{"Cookie": {"jwt=" + raw}, "Origin": {"null"}, "Upgrade-Insecure-Requests": {"1"}}
+		for _, handler := range []http.HandlerFunc{g.Logout, g.LogoutEverywhere, me(g)} {
+			want(t, callWith(handler, header), 403, "Origin: null")
+		}
+		wantErr(t, errOf(g.Check(t.Context(), raw)), nil)
+		if !strings.Contains(log.String(), "Referrer-Policy") || strings.Contains(log.String(), "TrustedOrigins") {
+			t.Errorf("the log does not name the cure: %s", log)
+		}
+
+		optional := g.Middleware(token.Optional())(http.NotFoundHandler())
+		want(t, callWith(optional.ServeHTTP, header), 404, "")
+
+		header.Set("Sec-Fetch-Site", "cross-site")
+		want(t, callWith(g.Logout, header), 403, "another site")
+		header.Set("Sec-Fetch-Site", "same-origin") // This is the same form over HTTPS.
+		want(t, callWith(g.Logout, header), 200, "")
 	})
 }

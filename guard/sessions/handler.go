@@ -101,7 +101,7 @@ func (m *Manager) refreshTokenOf(w http.ResponseWriter, r *http.Request) (_ stri
 	case m.config.Cookie == "":
 		return "", false, cmp.Or(err, errNoRefreshToken)
 	case !m.mayUseCookie(w, r):
-		return "", false, errCrossSite
+		return "", false, crosssite.Explain(r, errCrossSite)
 	}
 
 	raw, err = m.readCookie(r)

@@ -72,6 +72,14 @@ func TestRefreshRoute(t *testing.T) {
 	})
 }
 
+func TestARefreshThatHidesItsOriginLearnsTheCause(t *testing.T) {
+	a := newApp(t, sessions.Config{Cookie: "refresh"})
+	got := a.request("POST /refresh", "", cookie(a.login("ada")), "Origin: null").wantStatus(http.StatusForbidden)
+	if !strings.Contains(got.Body.String(), "Origin: null") {
+		t.Errorf("the answer does not name the cause: %s", got.Body)
+	}
+}
+
 func TestDeviceRoutes(t *testing.T) {
 	a := newApp(t, sessions.Config{})
 	r := httptest.NewRequest(http.MethodPost, "/login", nil)

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"unicode"
 
 	"golang.org/x/net/publicsuffix"
 )
@@ -17,6 +18,8 @@ const wildcard = "://*."
 var (
 	errNoOrigin = errors.New("is not an origin as browsers send it; write it like https://app.example or " +
 		"https://*.example.com, in lower case and without a path or default port")
+	errUnicode = errors.New("has a host that is not ASCII, which browsers never send; write the host in Punycode " +
+		"(xn--), as location.origin shows it in a browser's console")
 	errPublicSuffix = errors.New("has a wildcard over a public suffix, where anybody can get a host and then use your " +
 		"users' cookies; list each of your origins, or put the wildcard below a domain of your own")
 )
@@ -34,6 +37,8 @@ func CheckEntry(s string) error {
 	hasDefaultPort := u.Scheme == "https" && u.Port() == "443" || u.Scheme == "http" && u.Port() == "80"
 	hasWildcard := origin != s
 	switch {
+	case strings.ContainsFunc(origin, func(r rune) bool { return r > unicode.MaxASCII }):
+		return errUnicode
 	case !isBare || hasDefaultPort:
 		return errNoOrigin
 	case hasWildcard && SiteOf("any."+u.Hostname()) != SiteOf(u.Hostname()):

@@ -63,3 +63,16 @@ func TestAWildcardStopsAtAPublicSuffixBelowItsDomain(t *testing.T) {
 		}
 	}
 }
+
+func TestAUnicodeHostMustBeWrittenAsBrowsersSendIt(t *testing.T) {
+	for _, entry := range []string{"https://bücher.example", "https://*.bücher.example", "https://例え.jp:8443"} {
+		if err := CheckEntry(entry); err != errUnicode {
+			t.Errorf("%q gets %v, want %v", entry, err, errUnicode)
+		}
+	}
+
+	const sent = "https://xn--bcher-kva.example"
+	if err := CheckEntry(sent); err != nil || !trusts([]string{sent}, sent) {
+		t.Errorf("%q is not trusted: %v", sent, err)
+	}
+}

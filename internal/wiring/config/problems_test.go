@@ -128,7 +128,12 @@ func TestProblems(t *testing.T) {
 		},
 		"origin with a path": {args: []string{"--http.cors-origins=https://app.example/"},
 			want: "http.cors-origins is \"https://app.example/\" (--http.cors-origins): use " +
-				"origins as browsers send them, such as https://app.example: lower case, with no path or trailing slash"},
+				"origins as browsers send them, such as https://app.example: lower case, with no path or trailing slash, " +
+				"and a Unicode host in Punycode (xn--)"},
+		"origin with a Unicode host": {args: []string{"--http.cors-origins=https://bücher.example"},
+			want: "http.cors-origins (--http.cors-origins): use " +
+				"origins as browsers send them, such as https://app.example: lower case, with no path or trailing slash, " +
+				"and a Unicode host in Punycode (xn--)"},
 		"flag without value": {
 			args: []string{"--http.addr", "--log.level=warn"}, want: "http.addr (--http.addr): use a value after the flag",
 		},
