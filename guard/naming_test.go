@@ -248,6 +248,11 @@ func TestARunningApplicationTakesItsRetiredNameBack(t *testing.T) {
 	})
 }
 
+func TestADeclarationMayHaveTheFormThatDatePrints(t *testing.T) {
+	until := time.Now().Add(time.Hour).Format("2006-01-02 15:04:05-0700")
+	newGuard(t, rescindtest.NewNode(time.Now), guard.Config{Getenv: func(string) string { return until }})
+}
+
 func TestAWrongDeclarationFailsTheStart(t *testing.T) {
 	for _, until := range []string{"tomorrow", time.Now().AddDate(0, 0, 8).Format(time.RFC3339)} {
 		cfg := guard.Config{Secret: secret, Lifetime: lifetime, Getenv: func(string) string { return until }}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,8 +22,11 @@ var revocationFlags = [][2]string{
 	{"issued-before", "revoke only tokens issued before this time (RFC 3339); the default is now for sub and iss, and " +
 		"no cutoff for the other scopes"},
 	{"expires-at", "when the revocation expires (RFC 3339); the default is tokens.max-lifetime from now"},
-	{"reason", "reason to record in the audit log"},
+	{"reason", reasonHelp},
 }
+
+// timeFlags are those of revocationFlags that take a time.
+var timeFlags = []string{"issued-before", "expires-at"}
 
 // revokeFlags select what to revoke: an identifier, a token, or the rows of a file.
 type revokeFlags struct {
@@ -124,12 +128,12 @@ func (f revokeFlags) validate() error {
 	if err := f.check("revoke"); err != nil {
 		return err
 	}
-	for _, name := range []string{"issued-before", "expires-at"} {
+	for _, name := range timeFlags {
 		given := f.value(name)
 		if _, err := duration.Parse(given); err == nil && name == "expires-at" {
 			return Usage("revoke: --expires-at takes a time; for a duration, use --expires-in %s", given)
 		}
-		if _, err := time.Parse(time.RFC3339, given); err != nil && f.Changed(name) {
+		if _, isTime := duration.ParseTime(given); !isTime && f.Changed(name) {
 			return Usage("revoke: --%s is %q; use a time such as %s", name, given, time.Now().UTC().Format(time.RFC3339))
 		}
 	}
@@ -173,8 +177,12 @@ func (f revokeFlags) validateBeside(source string) error {
 func (f revokeFlags) body(e Env) (map[string]any, error) {
 	body := map[string]any{}
 	for _, flag := range revocationFlags {
-		if f.Changed(flag[0]) {
-			body[strings.ReplaceAll(flag[0], "-", "_")] = f.value(flag[0])
+		name, value := flag[0], f.value(flag[0])
+		if at, isTime := duration.ParseTime(value); isTime && slices.Contains(timeFlags, name) {
+			value = at.Format(time.RFC3339Nano) // A node takes only this form.
+		}
+		if f.Changed(name) {
+			body[strings.ReplaceAll(name, "-", "_")] = value
 		}
 	}
 	if *f.expiresIn > 0 {

@@ -30,11 +30,11 @@ the user logs in again. A later suspension replaces an earlier one, and can shor
 		if !cmd.Flags().Changed("until") {
 			return nil
 		}
-		at, err := time.Parse(time.RFC3339, *until)
+		at, isTime := duration.ParseTime(*until)
 		if d, notDuration := duration.Parse(*until); notDuration == nil && d > 0 {
-			at, err = time.Now().Add(d), nil
+			at, isTime = time.Now().Add(d), true
 		}
-		if err != nil {
+		if !isTime {
 			return Usage("suspend: --until is %q; use a time such as %s, or a duration such as 3d",
 				*until, time.Now().AddDate(0, 0, 3).UTC().Format(time.RFC3339))
 		}
