@@ -283,6 +283,12 @@ func TestCommandsOnlyAppendToTheLog(t *testing.T) {
 		if audit := c.stderr.String(); !strings.Contains(audit, "reason=chargeback") || strings.Contains(audit, "=ann") {
 			t.Errorf("the audit log is %q", audit)
 		}
+		output := c.stderr.String() + c.stdout.String()
+		for words, want := range map[string]bool{"no replica logs": true, "every replica": true, "acknowledged": false} {
+			if strings.Contains(output, words) != want {
+				t.Errorf("the output has %q: %t, want %t:\n%s", words, !want, want, output)
+			}
+		}
 
 		rows := admin(t, d, "SELECT count(*) FROM rescind_log")
 		interrupted := o.start(t, "revoke --scope sub --id bob")

@@ -153,6 +153,8 @@ type response struct {
 	status int
 	header http.Header
 	body   []byte
+
+	isFromDatabase bool // The command has carried out the request itself, in a database.
 }
 
 // decode decodes the body into view, as decodeResponse does.
@@ -208,7 +210,7 @@ func (c *apiClient) do(ctx context.Context, method, path, bearer string, body an
 	if c.wantsTLS(resp, answer) {
 		return response{}, errWantsTLS
 	}
-	return response{resp.StatusCode, resp.Header, answer}, nil
+	return response{status: resp.StatusCode, header: resp.Header, body: answer}, nil
 }
 
 // stream sends a request with the admin token and no timeout, and returns the body of a 200 response. The caller closes
@@ -227,7 +229,7 @@ func (c *apiClient) stream(
 		if c.wantsTLS(resp, answer) {
 			return nil, errWantsTLS
 		}
-		return nil, response{resp.StatusCode, resp.Header, answer}.problem()
+		return nil, response{status: resp.StatusCode, header: resp.Header, body: answer}.problem()
 	}
 	return resp.Body, nil
 }

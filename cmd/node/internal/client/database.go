@@ -23,7 +23,11 @@ import (
 const databaseHelp = `With --database or --database-file, the command needs no running node. It writes to the list in
 the application's database, with the issuers and the lifetime that the replicas have recorded there. If the replicas
 have RESCIND_CLUSTER_NAME, RESCIND_CLUSTER_KEY or RESCIND_CLUSTER_KEY_FILE, give the command the same values.
-When it exits with 0, every replica enforces the change. Code 3 then means that the database is unavailable.`
+When it exits with 0, every replica enforces the change. Code 3 then means that the database is unavailable.
+No replica writes an audit line for the change, and the database stores no reason. With --reason, the command prints
+that line on standard error, for you to keep.`
+
+const reasonHelp = "reason to record in the node's audit log; with --database, it is only printed on standard error"
 
 // databaseFlags make a command use a database, and not a node.
 type databaseFlags struct {
@@ -137,7 +141,8 @@ func (f databaseFlags) post(ctx context.Context, e Env, c change) (response, err
 		Audit:         slog.New(slog.DiscardHandler),
 	}
 	if f.Changed("reason") { // No replica logs this request, so the reason would be lost.
-		cfg.Audit = slog.New(slog.NewTextHandler(e.Stderr, nil))
+		cfg.Audit = slog.New(slog.NewTextHandler(e.Stderr, &slog.HandlerOptions{ReplaceAttr: withoutAcknowledgements}))
+		fmt.Fprintln(e.Stderr, "note: with a database, no replica logs the reason and no table stores it; keep this output")
 	}
 	if cfg.Cluster, cfg.Key, err = readCluster(); err != nil {
 		return response{}, Usage("%w", err)
@@ -158,7 +163,7 @@ func (f databaseFlags) post(ctx context.Context, e Env, c change) (response, err
 	}
 	defer list.Close() // The answer stands, whatever closing returns.
 
-	var answer response
+	answer := response{isFromDatabase: true}
 	answer.status, answer.body, err = list.Post(ctx, c.path, bytes.NewReader(body))
 	if err == nil && answer.status == http.StatusCreated && cfg.EndsAllTokens {
 		err = closeGap(ctx, e, list)
@@ -168,6 +173,16 @@ func (f databaseFlags) post(ctx context.Context, e Env, c change) (response, err
 		return response{}, &ExitError{Code: ExitUnreachable, Err: err}
 	}
 	return answer, nil
+}
+
+// withoutAcknowledgements removes the counts of an audit line that are always 0 with a database. Replicas read the
+// change there, and never answer the command.
+func withoutAcknowledgements(_ []string, attr slog.Attr) slog.Attr {
+	switch attr.Key {
+	case "acknowledged", "missing", "window_ms":
+		return slog.Attr{}
+	}
+	return attr
 }
 
 // closeGap lets replicas start again if the log has lost rows.

@@ -18,15 +18,12 @@ import (
 	"rescind/internal/logout"
 )
 
-// printReceipt prints r as a table. done is the first word, such as "revoked".
-func printReceipt(to io.Writer, r logout.Receipt, done string) error {
+// printReceipt prints r as a table. done is the first word, such as "revoked". inDatabase says that the command has
+// written to the database itself, so that no node has answered it.
+func printReceipt(to io.Writer, r logout.Receipt, done string, inDatabase bool) error {
 	before := "any time"
 	if r.IssuedBefore != nil {
 		before = r.IssuedBefore.Format(time.RFC3339)
-	}
-	nodes := make([]string, 0, len(r.Acknowledged))
-	for _, a := range r.Acknowledged {
-		nodes = append(nodes, fmt.Sprintf("%s (%.1f ms)", a.Node, a.MS))
 	}
 	w := tabwriter.NewWriter(to, 0, 8, 2, ' ', 0)
 	fmt.Fprintf(w, "%s\t%s %s\n", done, r.Scope, r.Digest)
@@ -39,11 +36,26 @@ func printReceipt(to io.Writer, r logout.Receipt, done string) error {
 		fmt.Fprintf(w, "still rejected\ttokens issued up to %s\n", before)
 	}
 	fmt.Fprintf(w, "version\t%s\n", r.Version)
+	switch {
+	case inDatabase && r.Confirmed:
+		fmt.Fprint(w, "enforced by\tevery replica\n")
+	case inDatabase:
+		fmt.Fprint(w, "enforced by\tthe replicas that have read it from the database\n")
+	default:
+		printAcknowledgements(w, r)
+	}
+	return w.Flush()
+}
+
+func printAcknowledgements(w io.Writer, r logout.Receipt) {
+	nodes := make([]string, 0, len(r.Acknowledged))
+	for _, a := range r.Acknowledged {
+		nodes = append(nodes, fmt.Sprintf("%s (%.1f ms)", a.Node, a.MS))
+	}
 	fmt.Fprintf(w, "acknowledged by\t%s\n", cmp.Or(strings.Join(nodes, ", "), "the member that accepted it"))
 	if !r.Confirmed { // A confirmed revocation did not wait for the remaining nodes.
 		fmt.Fprintf(w, "missing\t%s\n", cmp.Or(strings.Join(r.Missing, ", "), "-"))
 	}
-	return w.Flush()
 }
 
 // noteEnforcement warns a user who chose the expiry that the revocation outlasts it.
@@ -69,7 +81,7 @@ func (c change) report(e Env, answer response, asJSON bool) (err error) {
 	if asJSON {
 		err = answer.printJSON(e.Stdout)
 	} else {
-		err = printReceipt(e.Stdout, receipt, c.done)
+		err = printReceipt(e.Stdout, receipt, c.done, answer.isFromDatabase)
 		if c.body["expires_at"] != nil {
 			noteEnforcement(e.Stderr, receipt)
 		}

@@ -61,7 +61,7 @@ a warning.
 func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]any) error) *cobra.Command {
 	fs := Flags(cmd)
 	fs.String("iss", "", "issuer of the subject's tokens; optional if the node trusts only one issuer")
-	fs.String("reason", "", "reason to record in the audit log")
+	fs.String("reason", "", reasonHelp)
 	ack := addAckFlags(fs, "decision")
 	to := addDestinationFlags(fs)
 	cmd.Args = cobra.ArbitraryArgs
