@@ -5,11 +5,20 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/token"
 )
 
-var errNoKey = errors.New("guard: this guard has Config.OwnParser and no key, so it cannot verify a token; call " +
-	"CheckClaims and LogoutClaims, or set Config.Secret")
+const hasNoKey = "this guard has no key, because the application verifies its tokens itself"
+
+// errNoKey has the status 500, because the token may be valid.
+var errNoKey = &token.Error{
+	Check:  "key",
+	Err:    &problem.Error{Kind: problem.Unexpected, Detail: hasNoKey},
+	Reason: hasNoKey,
+	Advice: "with guard.Config.OwnParser, the application must call CheckClaims and LogoutClaims, or set " +
+		"guard.Config.Secret; an operator can look the user up with 'rescind check --subject'",
+}
 
 var errHasScheme = &token.Error{
 	Check:  "form",

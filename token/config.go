@@ -382,6 +382,10 @@ type VerifierConfig struct {
 
 	// OthersHaveKeys means that other code verifies the tokens, with keys that the verifier does not know.
 	OthersHaveKeys bool
+
+	// NoKey, if not nil, is the error for every token that the verifier is asked to verify. A guard sets it if only the
+	// application has keys. Vouch still works.
+	NoKey *Error
 }
 
 // RouteDefaults apply to each route that lacks the corresponding option.

@@ -162,11 +162,21 @@ func (rep Reporter) Explain(raw string) Explanation { return rep.explain(raw, ve
 // Explain is [Reporter.Explain] for a refresh route.
 func (r RefreshVerifier) Explain(raw string) Explanation {
 	e := r.verifier.Report().explain(raw, refreshOptions)
-	e.Steps[slices.IndexFunc(e.Steps, func(s Step) bool { return s.Check == "type" })].Asks = "Is it a refresh token?"
+	if i := slices.IndexFunc(e.Steps, func(s Step) bool { return s.Check == "type" }); i >= 0 {
+		e.Steps[i].Asks = "Is it a refresh token?"
+	}
 	return e
 }
 
 func (rep Reporter) explain(raw string, options verifyOptions) Explanation {
+	if noKey := rep.v.config.NoKey; noKey != nil {
+		return Explanation{
+			Err:       noKey,
+			Steps:     []Step{{Check: noKey.Check, Asks: "Is there a key to verify it with?", Outcome: Failed}},
+			Diagnosis: Diagnosis{Advice: noKey.Advice},
+		}
+	}
+
 	var e Explanation
 	options.held = true
 	_, e.Err = rep.v.verify(raw, options)

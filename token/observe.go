@@ -61,7 +61,7 @@ func ResultOf(err error) Result {
 		return ResultStale
 	case errors.Is(err, rescind.ErrBehind), errors.Is(err, rescind.ErrBusy):
 		return ResultBehind
-	case Status(err) == http.StatusServiceUnavailable:
+	case Status(err) >= http.StatusInternalServerError:
 		return ResultUnknown
 	case errors.Is(err, ErrExpired):
 		return ResultExpired

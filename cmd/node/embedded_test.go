@@ -83,6 +83,40 @@ func TestCommandsAtAnEmbeddedReplica(t *testing.T) {
 	expectOutput(t, "config check --embedded", "", client.ExitUsage, "auto.Open cannot honour it")
 }
 
+func TestCommandsAtAGuardWithoutAKey(t *testing.T) {
+	adminFile := filepath.Join(t.TempDir(), "admin.token")
+	put(t, adminFile, "an-admin-token-for-tests")
+	t.Setenv("RESCIND_ADMIN_ADDR", freePorts(t, 1)[0])
+	t.Setenv("RESCIND_ADMIN_TOKEN_FILE", adminFile)
+	t.Setenv("RESCIND_CLUSTER_ALONE", "true")
+	t.Setenv("RESCIND_STORE_EMPTY_UNTIL", time.Now().Add(time.Hour).Format("2006-01-02 15:04:05-0700"))
+
+	cfg := guard.Config{OwnParser: true, Lifetime: time.Hour, Logger: slog.New(slog.DiscardHandler)}
+	g, err := auto.Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Close()
+	claims := jwt.MapClaims{"sub": "ada", "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix()}
+	raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte("the key of ada"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const hasNoKey = "this guard has no key"
+	expectOutput(t, "check --explain", raw, client.ExitStale, "unknown: "+hasNoKey)
+	expectOutput(t, "check --explain --require-type refresh", raw, client.ExitStale, hasNoKey)
+	expectOutput(t, "check", raw, client.ExitStale, hasNoKey)
+	expectOutput(t, "revoke --token -", raw, client.ExitRefused, hasNoKey)
+
+	// These times have the forms of psql and of date.
+	tomorrow := time.Now().Add(24 * time.Hour)
+	expectOutput(t, "suspend ada --until "+tomorrow.Format("2006-01-02T15:04:05-07"), "", client.ExitOK, "suspended")
+	expectOutput(t, "check --subject ada", "", client.ExitRefused, "is suspended")
+	before := time.Now().UTC().Format("2006-01-02T15:04:05-0700")
+	expectOutput(t, "revoke --scope sub --id bob --issued-before "+before, "", client.ExitOK, "revoked")
+}
+
 // TestRotatingTheKeyOfEmbeddedReplicas follows docs/library/changes.md. Each step replaces the only replica.
 func TestRotatingTheKeyOfEmbeddedReplicas(t *testing.T) {
 	t.Parallel()

@@ -31,7 +31,7 @@ With --subject, it prints whether that user is suspended or was logged out every
 right to read the application's database. If the replicas have RESCIND_CLUSTER_NAME, RESCIND_CLUSTER_KEY or
 RESCIND_CLUSTER_KEY_FILE, give the command the same values.
 
-Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not ready.`}
+Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale, not ready or without a key.`}
 	fs := Flags(cmd)
 	explain := fs.Bool("explain", false,
 		"print the reason for the result; requires admin credentials, and uses RESCIND_ADMIN_ADDR if that is set")
@@ -118,7 +118,7 @@ func (c *apiClient) check(ctx context.Context, e Env, raw string, refresh bool) 
 	switch {
 	case status == http.StatusOK:
 		code, word = ExitOK, "valid"
-	case status == http.StatusServiceUnavailable:
+	case status == http.StatusServiceUnavailable, status == http.StatusInternalServerError:
 		code, word = ExitStale, "unknown"
 	case status == http.StatusNotFound:
 		return errors.Join(answer.problem(), errNoChecks)

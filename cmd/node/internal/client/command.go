@@ -27,7 +27,8 @@ const (
 	ExitUsage = 2
 	// The node or the database cannot be reached, or the response was cut off.
 	ExitUnreachable = 3
-	// For `check`, the node cannot decide, because it is stale or not ready. For `status --check`, its state is critical.
+	// For `check`, the node cannot decide, because it is stale, not ready or has no key. For `status --check`, its state
+	// is critical.
 	ExitStale = 4
 	// The revocation is in effect and continues to replicate, but fewer nodes confirmed it in time than `--ack`
 	// requires. Or a follower that cannot reach a member has applied it, and holds it only in memory until it can.

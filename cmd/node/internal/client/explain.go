@@ -35,7 +35,7 @@ func (c *apiClient) explain(ctx context.Context, e Env, raw string, refresh bool
 	switch v.Status {
 	case http.StatusOK:
 		return nil
-	case http.StatusServiceUnavailable:
+	case http.StatusServiceUnavailable, http.StatusInternalServerError: // The token may be valid.
 		return &ExitError{Code: ExitStale}
 	default:
 		return &ExitError{ExitRefused, typeHint(v.Reason)}
