@@ -175,6 +175,39 @@ func TestAdviceForDevelopersIsOnlyInTheLog(t *testing.T) {
 	}
 }
 
+func TestAnOwnHandlerShowsItsClientNoAdvice(t *testing.T) {
+	node := rescindtest.NewNode(time.Now)
+	g, _ := loggingGuard(t, node, guard.Config{UserClaim: "id", AllowMissing: []string{}})
+	keyless := must(guard.New(t.Context(), rescindtest.NewNode(time.Now), guard.Config{OwnParser: true}))
+	defer keyless.Close()
+	ctx, raw := t.Context(), mint(claims{"sub": "ada", "sid": "phone"})
+
+	r := httptest.NewRequest("GET", "/", nil)
+	r.Header.Set("Authorization", "JWT "+raw)
+	_, otherScheme := token.Bearer(r)
+	failures := map[string]error{
+		"another scheme": otherScheme,
+		"a long life":    errOf(g.Check(ctx, mint(claims{"sub": "ada", "exp": in(400 * lifetime)}))),
+		"no user":        errOf(g.Check(ctx, mint(claims{"sid": "tablet"}))),
+		"no user claim":  g.LogoutUser(ctx, "7"),
+		"no key":         errOf(keyless.Check(ctx, raw)),
+	}
+	node.SetTrouble(rescindtest.Trouble{Refusal: rescind.ErrFull})
+	failures["a full list"] = g.LogoutToken(ctx, raw)
+
+	for name, err := range failures {
+		if err == nil {
+			t.Fatalf("%s is no error", name)
+		}
+		got := httptest.NewRecorder()
+		token.WriteError(got, err, "api")
+		fmt.Fprintln(got.Body, token.Challenge(err, "api"), token.Reason(err))
+		wantPublic(t, got)
+		want(t, got, token.Status(err), "")
+	}
+	wantText(t, failures["a long life"], "guard.Config.Lifetime")
+}
+
 func TestRouteKeepsItsRealmAndItsErrorHandlerKeepsTheAdvice(t *testing.T) {
 	g, _ := loggingGuard(t, rescindtest.NewNode(time.Now), guard.Config{})
 	header := http.Header{"X-Token": {mint(claims{"sub": "ada"})}}

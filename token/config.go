@@ -396,8 +396,9 @@ type RouteDefaults struct {
 	// TrustedOrigins is the default of the option of that name.
 	TrustedOrigins []string
 
-	// WriteError answers a refused request, unless the route has an [ErrorHandler]. nil means [WriteError].
-	WriteError func(w http.ResponseWriter, err error, realm string)
+	// LogAdvice, if not nil, gets the error of a refused request, and the answer then leaves out the advice for
+	// developers. A guard sets it. An HTTP route with an [ErrorHandler] does not call it.
+	LogAdvice func(error)
 }
 
 // signatureCacheSize resolves CacheSignatures. Call it before the other defaults are filled in.

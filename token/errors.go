@@ -90,13 +90,14 @@ var (
 var errKeysPending = fmt.Errorf("%w: %w", ErrNotReady, ErrUnknownKey)
 
 // Error reports which check rejected a token. It never contains the token or the value of a claim, so it is safe to
-// log and to show to the client. Its fields are:
+// log. Do not show its text to a client, because the text advises the developer, and may name your settings. The same
+// holds for every other error of this package and of a guard. [WriteError], [Challenge] and [Reason] give the wording
+// for clients. The fields are:
 //   - Check, the failed check: "size", "form", "header", "key", "signature", "claims", "time", "revocation" ...;
 //   - Reason, in printable ASCII without quotes, as RFC 6750 section 3 requires;
 //   - Err, one of this package's sentinel errors, which Unwrap returns;
 //   - Scope, which for ErrScope holds the required scopes, separated by spaces;
 //   - Claim, the claim or header parameter at fault, and Advice, which says what would be right. Both may be empty.
-//     They are for logs; clients get only Reason.
 type Error = problem.Refusal
 
 func refuse(err error, check, reason string) error { return problem.Refuse(err, check, reason) }
@@ -119,12 +120,18 @@ func Status(err error) int { return problem.Of(err).Status }
 // Challenge returns the value of the WWW-Authenticate header for err (RFC 6750 section 3), or "" if the status
 // needs none. It omits an empty realm, and strips quotes, backslashes and anything but printable ASCII from the
 // realm.
-func Challenge(err error, realm string) string { return problem.Challenge(err, realm) }
+func Challenge(err error, realm string) string { return problem.Challenge(problem.ForUser(err), realm) }
 
 // WriteError writes the response for err, which must not be nil: its [Status], its [Challenge], a problem+json
-// body, and Retry-After if a retry may succeed. The body includes the error's own description only for an [*Error]
-// or a *rescind.InvalidError.
-func WriteError(w http.ResponseWriter, err error, realm string) { problem.Write(w, err, realm) }
+// body, and Retry-After if a retry may succeed. The response is for an end user: it says what has happened, and names
+// no setting and no server. So log err too, whose text has the cure.
+func WriteError(w http.ResponseWriter, err error, realm string) { problem.WriteToUser(w, err, realm) }
 
-// Reason returns a short explanation of why a token was rejected. The text contains no part of the token.
-func Reason(err error) string { return problem.Explanation(err) }
+// Reason returns a short explanation of why a token was rejected. Like [WriteError], it suits an end user. The text
+// contains no part of the token.
+func Reason(err error) string {
+	if detail, withheld := problem.DescribeToUser(err); withheld {
+		return detail
+	}
+	return problem.Explanation(err)
+}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"rescind/internal/base/problem"
 )
 
 // Option configures [Middleware].
@@ -36,8 +38,9 @@ func MaxStaleness(max time.Duration) Option {
 	return func(m *middleware) { m.fresh.MaxStaleness = max }
 }
 
-// ErrorHandler sets the function that responds to rejected requests. The default calls [WriteError]. With a guard's
-// verifier, the default leaves advice for developers out of the response, and logs it.
+// ErrorHandler sets the function that responds to rejected requests. With a guard's verifier, the default calls
+// [WriteError], and logs the advice for developers. With any other verifier, the default adds that advice to the
+// response, which may then name your settings.
 func ErrorHandler(h func(http.ResponseWriter, *http.Request, error)) Option {
 	return func(m *middleware) { m.onError = h }
 }
@@ -127,7 +130,7 @@ type middleware struct {
 }
 
 // Middleware passes a request to the handler only if it has a token that v accepts. The handler gets the token from
-// [FromContext]. Other requests are answered by [WriteError]: 401 if the token is missing or invalid, 403 if it
+// [FromContext]. Other requests go to the [ErrorHandler]: 401 if the token is missing or invalid, 403 if it
 // lacks a required scope, and 503 while this node cannot decide. A 400 or 401 deletes each cookie whose token can
 // never pass again.
 //
@@ -160,11 +163,7 @@ func Middleware(v *Verifier, opts ...Option) func(http.Handler) http.Handler {
 	}
 	v.ExpectMaxStaleness(m.fresh.MaxStaleness)
 	if m.onError == nil {
-		write := v.config.Routes.WriteError
-		if write == nil {
-			write = WriteError
-		}
-		m.onError = func(w http.ResponseWriter, _ *http.Request, err error) { write(w, err, m.realm) }
+		m.onError = m.writeError
 	}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { m.serve(w, r, next) })
@@ -191,6 +190,18 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		return
 	}
 	m.serveAdmitted(w, r, verified, next)
+}
+
+// writeError is the default ErrorHandler.
+func (m *middleware) writeError(w http.ResponseWriter, _ *http.Request, err error) {
+	logAdvice := m.verifier.config.Routes.LogAdvice
+	if logAdvice == nil { // The developer would find the advice nowhere else.
+		problem.Write(w, err, m.realm)
+		return
+	}
+
+	logAdvice(err)
+	WriteError(w, err, m.realm)
 }
 
 func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, err error) {

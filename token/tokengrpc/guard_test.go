@@ -3,6 +3,7 @@ package tokengrpc_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -62,6 +63,29 @@ func optionalEntrances(t *testing.T, v *token.Verifier) map[string]func(name, va
 			handler.ServeHTTP(httptest.NewRecorder(), r)
 			return outcome
 		},
+	}
+}
+
+func TestAGuardsAdviceIsOnlyInTheLog(t *testing.T) {
+	var log bytes.Buffer
+	g, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), guard.Config{
+		Secret:   []byte("q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1uXo5NiC0eTzWb"),
+		Lifetime: time.Hour,
+		Logger:   slog.New(slog.NewTextHandler(&log, nil)),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Close()
+
+	raw, _ := jwt.New(jwt.SigningMethodHS256).SignedString([]byte("any key"))
+	ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs("authorization", "JWT "+raw))
+	_, err = tokengrpc.UnaryServerInterceptor(g.Verifier())(ctx, nil, &grpc.UnaryServerInfo{}, nil)
+	if !errors.Is(err, token.ErrNoToken) || !strings.HasSuffix(err.Error(), "header is not accepted") {
+		t.Errorf("the client gets %v, want only what has happened", err)
+	}
+	if !strings.Contains(log.String(), "guard.Config.TokenFrom") {
+		t.Errorf("the log lacks the cure: %s", &log)
 	}
 }
 

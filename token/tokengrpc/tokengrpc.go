@@ -180,6 +180,11 @@ func (g *guard) skips(ctx context.Context, method string) bool {
 
 // refuse returns the error with which a call ends. It is never nil.
 func (g *guard) refuse(ctx context.Context, why error) error {
+	if logAdvice := g.verifier.RouteDefaults().LogAdvice; logAdvice != nil {
+		logAdvice(why)
+		why = problem.ForUser(why)
+	}
+
 	err := statusError(why)
 	if g.onError == nil {
 		return err

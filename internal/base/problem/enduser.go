@@ -16,7 +16,9 @@ const clauseSeparator = "; "
 
 // clausesForUsers lists how a later clause begins if it addresses the sender of the request. End users get no other
 // later clause, so new advice stays private unless it is listed here.
-var clausesForUsers = []string{"log in again", "log out everywhere", "any other valid token was logged out"}
+var clausesForUsers = []string{
+	"log in again", "sign in again", "authenticate again", "log out everywhere", "any other valid token was logged out",
+}
 
 // DescribeToUser returns the description of err for an application's end user, who must learn nothing about the
 // application's settings or servers. withheld reports whether Describe says more, which the developer should then find
@@ -52,11 +54,14 @@ func Advice(err error) string {
 }
 
 // WriteToUser is Write with the description of DescribeToUser, in the body and in the challenge.
-func WriteToUser(w http.ResponseWriter, err error, realm string) {
+func WriteToUser(w http.ResponseWriter, err error, realm string) { Write(w, ForUser(err), realm) }
+
+// ForUser returns err with the description of DescribeToUser, for Describe, Write and Challenge.
+func ForUser(err error) error {
 	if detail, withheld := DescribeToUser(err); withheld {
-		err = reworded{error: err, detail: detail}
+		return reworded{error: err, detail: detail}
 	}
-	Write(w, err, realm)
+	return err
 }
 
 // reworded is an error with another description for clients. Its kind and its reason stay the same.

@@ -7,7 +7,8 @@ import (
 )
 
 // Refusal reports which check rejected a token. It never contains the token or the value of a claim, so it is safe to
-// log and to show to the client. Programs know it as token.Error.
+// log. Its text may name settings, so an end user gets only what DescribeToUser returns. Programs know it as
+// token.Error.
 type Refusal struct {
 	Check  string // the failed check: "size", "form", "header", "key", "signature", "claims", "time", "revocation" ...
 	Reason string // printable ASCII without quotes, as RFC 6750 section 3 requires
@@ -15,7 +16,7 @@ type Refusal struct {
 	Scope  string // for ErrScope, the required scopes, separated by spaces
 
 	// Claim names the claim or header parameter at fault, unless Check implies it. Advice says what would be right,
-	// or which setting accepts such tokens. Both may be empty. They are for logs; clients get only Reason.
+	// or which setting accepts such tokens. Both may be empty. They are for logs.
 	Claim, Advice string
 }
 
@@ -57,7 +58,7 @@ func RefuseClaim(err error, check, claim, reason, advice string) error {
 	return &Refusal{Check: check, Reason: reason, Err: err, Claim: claim, Advice: advice}
 }
 
-// Explanation says briefly why a token was rejected. The text contains no part of the token.
+// Explanation tells an operator briefly why a token was rejected. The text contains no part of the token.
 func Explanation(err error) string {
 	if e, ok := errors.AsType[*Refusal](err); ok {
 		return e.Reason

@@ -139,7 +139,7 @@ func (ru *Rules) AdminOnly(next http.HandlerFunc) http.HandlerFunc {
 		if !ok {
 			var err error
 			if name, err = ru.scoped(r); err != nil && problem.OfNode(err) {
-				token.WriteError(w, err, adminRealm)
+				problem.Write(w, err, adminRealm)
 				return
 			}
 			ok = err == nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/server/wire"
 	"rescind/token"
 )
@@ -100,7 +101,8 @@ func newExplanation(e token.Explanation) Explanation {
 		Reason: "the token is valid",
 	}
 	if e.Err != nil {
-		out.Result, out.Status, out.Reason = token.ResultOf(e.Err).String(), token.Status(e.Err), token.Reason(e.Err)
+		out.Result, out.Status = token.ResultOf(e.Err).String(), token.Status(e.Err)
+		out.Reason = problem.Explanation(e.Err)
 		out.Claim, out.Found, out.Advice = e.Diagnosis.Claim, e.Diagnosis.Found, e.Diagnosis.Advice
 	}
 	for _, s := range e.Steps {

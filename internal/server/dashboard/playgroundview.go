@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"rescind/internal/base/problem"
 	"rescind/internal/base/telemetry"
 	"rescind/token"
 )
@@ -152,5 +153,5 @@ func whyRejected(v *visit, e token.Explanation) string {
 	if errors.Is(e.Err, token.ErrExpired) {
 		return "The access token has expired. Refresh asks for a new one."
 	}
-	return "The reason: " + sentence(token.Reason(e.Err))
+	return "The reason: " + sentence(problem.Explanation(e.Err))
 }

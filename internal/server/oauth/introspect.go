@@ -82,7 +82,7 @@ func (e *Endpoints) PostIntrospect(w http.ResponseWriter, r *http.Request) error
 		}
 		return answer(w, caller.name, out)
 	case errors.Is(err, token.ErrTooLarge): // The token may well be active at its issuer.
-		return &problem.Error{Kind: problem.Malformed, Detail: token.Reason(err)}
+		return &problem.Error{Kind: problem.Malformed, Detail: problem.Explanation(err)}
 	case err != nil && isInconclusive(err):
 		return err
 	}

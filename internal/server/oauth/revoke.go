@@ -100,7 +100,7 @@ func unverified(w http.ResponseWriter, raw string, err error) error {
 	case errors.Is(err, token.ErrLifetime):
 		return errOutlivesRevocation
 	case errors.Is(err, token.ErrTooLarge): // It may be genuine, and other services may accept it.
-		return &problem.Error{Kind: problem.Malformed, Detail: "the token was not revoked: " + token.Reason(err)}
+		return &problem.Error{Kind: problem.Malformed, Detail: "the token was not revoked: " + problem.Explanation(err)}
 	case errors.Is(err, token.ErrType): // genuine, but an ID token, say
 		return err
 	case sessiontoken.IsRefreshToken(userfile.Token(raw)):

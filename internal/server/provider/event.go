@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/problem"
 	"rescind/internal/logout"
 	"rescind/internal/server/ssf"
 	"rescind/token"
@@ -105,7 +106,7 @@ func (r *Reader) openEvents(m *Events, e ssf.Event) (verified *token.Verified, c
 		if m.Signed = signed(err); cannotKnow(err) {
 			return nil, c, err
 		}
-		return nil, c, refusal(eventCode(err), "the event token was rejected: "+token.Reason(err))
+		return nil, c, refusal(eventCode(err), "the event token was rejected: "+problem.Explanation(err))
 	}
 	m.Signed, m.Origin = true, logout.Origin{Issuer: verified.Token.Issuer, Txn: verified.Token.ID}
 	switch {

@@ -52,7 +52,7 @@ func (r *Reader) Logout(raw string) (Logout, error) {
 		if l.Signed = signed(err); cannotKnow(err) {
 			return l, err
 		}
-		return bad("the logout token was rejected: " + token.Reason(err))
+		return bad("the logout token was rejected: " + problem.Explanation(err))
 	}
 	iss := verified.Token.Issuer
 	l.Signed, l.Origin = true, logout.Origin{Issuer: iss, Txn: verified.Token.ID}
