@@ -138,3 +138,49 @@ func TestAVerifierRefusesTokensWithoutIatForTenYearsAfterALift(t *testing.T) {
 		})
 	}
 }
+
+func TestATokenWithoutExpLivesForLifetime(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		wantErr(t, errOf(g.Check(t.Context(), mint(claims{"sub": "ada", "exp": nil}))), token.ErrClaims)
+	})
+
+	cfg := guard.Config{Issuer: token.TrustedIssuer{AllowNoExp: true}}
+	withGuard(t, cfg, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		check := func(raw string) error { return errOf(g.Check(t.Context(), raw)) }
+		issuedAgo := func(age time.Duration) string { return mint(claims{"sub": "ada", "exp": nil, "iat": in(-age)}) }
+		wantErr(t, check(mint(claims{"sub": "ada", "exp": nil, "iat": nil})), token.ErrClaims)
+		wantErr(t, check(issuedAgo(lifetime+time.Minute)), token.ErrExpired)
+		wantErr(t, check(issuedAgo(lifetime-time.Minute)), nil)
+
+		ended := issuedAgo(time.Minute)
+		want(t, call(g.Logout, "/", ended), http.StatusOK, "")
+		wantErr(t, check(ended), token.ErrRevoked)
+	})
+}
+
+func TestARefreshTokenWithAnUnknownMarkNeedsTheApplicationsParser(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		wantErr(t, errOf(g.Check(t.Context(), mint(claims{"sub": "ada", "token_type": 2}))), nil)
+	})
+
+	cfg := guard.Config{Issuer: token.TrustedIssuer{RefuseClaims: []string{"token_type:2"}}}
+	for _, sid := range []any{nil, "phone"} {
+		withGuard(t, cfg, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+			ctx := t.Context()
+			access := mint(claims{"sub": "ada", "sid": sid, "token_type": 1})
+			refresh := mint(claims{"sub": "ada", "sid": sid, "token_type": 2})
+			wantErr(t, errOf(g.Check(ctx, access)), nil)
+			wantErr(t, errOf(g.Check(ctx, refresh)), token.ErrType)
+			wantErr(t, errOf(g.CheckRefresh(ctx, refresh)), token.ErrType)
+			wantErr(t, g.LogoutToken(ctx, refresh), token.ErrType)
+
+			verified := guard.Claims{Raw: refresh, IssuedAt: time.Unix(in(0), 0), ExpiresAt: time.Unix(in(time.Hour), 0)}
+			wantErr(t, g.CheckClaims(ctx, verified), nil)
+			wantErr(t, g.LogoutClaims(ctx, verified), nil)
+			wantErr(t, g.CheckClaims(ctx, verified), token.ErrRevoked)
+			if sid != nil {
+				wantErr(t, errOf(g.Check(ctx, access)), token.ErrRevoked)
+			}
+		})
+	}
+}

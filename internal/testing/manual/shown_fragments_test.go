@@ -68,16 +68,6 @@ var _ = guard.Config{
 	},
 }
 
-// guard.md
-func _(ctx context.Context, g *guard.Guard, raw, user, sid string, issued, expires time.Time) (err error) {
-	// User and Session are optional.
-	c := guard.Claims{Raw: raw, IssuedAt: issued, ExpiresAt: expires, User: user, Session: sid}
-	err = g.CheckClaims(ctx, c)
-	err = g.LogoutClaims(ctx, c) // ends the session, or else the token
-	err = g.UseOnce(ctx, c)      // nil for the first use, and then token.ErrConsumed
-	return err
-}
-
 // monitoring.md
 func _(registry *prometheus.Registry, mux *http.ServeMux, g *guard.Guard) {
 	registry.MustRegister(guardmetrics.Of(g))
