@@ -9,7 +9,7 @@ import (
 var ErrPattern = errors.New("the HMAC secret repeats a short pattern, so it is easy to guess; replace it with random " +
 	"bytes, and keep the old one in hs256-more-secret-files (OtherSecrets in Go) until its tokens have expired")
 
-// patternBytes is the least length of a secret, even with allow-short-secret. A shorter one gains nothing by repetition.
+// patternBytes is the least length of a secret, even with allow-short-secret. Repeating a shorter one gains nothing.
 const patternBytes = 16
 
 // RepeatsPattern reports whether secret only repeats a pattern that is shorter than patternBytes. At least patternBytes
