@@ -14,8 +14,8 @@ import (
 // refusalKeptFor is how long Readiness reports a check that got 503.
 const refusalKeptFor = 5 * time.Minute
 
-// Readiness returns what the verifier adds to the state of its node. Until the issuers have passed their comparison with
-// the list, it may wait for the node's database, as a check does. It is not for applications.
+// Readiness returns what the verifier adds to the state of its node. Until the issuers have passed their comparison
+// with the list, it may wait for the node's database, as a check does. It is not for applications.
 func (v *Verifier) Readiness() readiness.State {
 	state := readiness.State{LacksKeys: v.lacksAllKeys(), Mismatch: v.names.Mismatch()}
 	if refused := v.recentRefusal(); refused != nil {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"rescind"
+	"rescind/token"
 )
 
 // The node of these tests is a second behind and holds the version "held".
@@ -61,4 +62,7 @@ func TestFreshness(t *testing.T) {
 	}
 	strict := newRig(t, MaxStaleness(time.Millisecond))
 	strict.call(t, codes.Unavailable, "Bearer "+strict.tokens.AccessToken)
+	if counts := strict.judge.Report().CheckStats().Results; counts[token.ResultStale] == 0 {
+		t.Errorf("the refused calls are not counted: %v", counts)
+	}
 }

@@ -148,7 +148,8 @@ func TestEachRouteCountsAndReportsIts503s(t *testing.T) {
 	apitest.WantLines(t, apitest.Scrape(t, r), `rescind_checks_total{result="unknown"} 3`)
 
 	wantReady(t, r, true, "") // A client must not be able to fail a probe.
-	if status := r.Findings(); !strings.Contains(status, `"checks-refused"`) || !strings.Contains(status, "subject-claim") {
+	status := r.Findings()
+	if !strings.Contains(status, `"checks-refused"`) || !strings.Contains(status, "subject-claim") {
 		t.Errorf("the status lacks the finding or its cure: %s", status)
 	}
 }
