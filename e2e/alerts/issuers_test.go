@@ -64,6 +64,7 @@ func statusListAway(f *fixture) (fault, fix func()) {
 		"issuer": "shop", "hs256-secret-file": "secret",
 		"status-lists": p.url("/statuslists/"), "status-jwks-url": p.url(keysPath),
 	}))
+	a.awaitReady() // A new list refuses older tokens.
 	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
 		"iss": "shop", "sub": "ada", "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix(),
 		"status": object{"status_list": object{"idx": 0, "uri": p.url("/statuslists/shop")}},

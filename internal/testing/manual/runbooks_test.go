@@ -42,6 +42,23 @@ Before you restart or **rebuild a node**, find out where the list is:
   while the others are ready.
 `
 
+// formerAlerts keeps the links in the rules of earlier releases working.
+const formerAlerts = `
+## Alerts of earlier releases
+
+### RescindFull
+
+See [RescindRefuses](#rescindrefuses).
+
+### RescindMinority
+
+See [RescindChecksRefused](#rescindchecksrefused).
+
+### RescindNotReady
+
+See [RescindChecksRefused](#rescindchecksrefused).
+`
+
 // TestRunbooksFollowTheAlertRules generates the runbooks, so that an alert and its runbook give the same advice.
 func TestRunbooksFollowTheAlertRules(t *testing.T) {
 	var file struct {
@@ -60,6 +77,7 @@ func TestRunbooksFollowTheAlertRules(t *testing.T) {
 			page += runbookOf(t, rule)
 		}
 	}
+	page += formerAlerts
 
 	if *update {
 		if err := os.WriteFile(root+"/docs/runbooks.md", []byte(page), 0o644); err != nil {
