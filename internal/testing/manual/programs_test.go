@@ -1,6 +1,9 @@
 package manual_test
 
 import (
+	"bytes"
+	"encoding/json"
+	"fmt"
 	"go/parser"
 	"go/token"
 	"os"
@@ -21,19 +24,40 @@ import (
 // the workspace does not require the frameworks. The CI step vet compiles that module.
 func TestGoBlocksCompile(t *testing.T) {
 	compiled := compiledSources(t)
+	var programs []program
 	for _, page := range append(files(t, "docs/library", ".md"), "README.md") {
 		t.Run(page, func(t *testing.T) {
 			text := read(t, page)
 			for _, source := range slices.Concat(goBlocks(text), blocksOf(text, "golang")) {
 				switch {
 				case isSourceFile(source):
-					compile(t, source)
+					programs = append(programs, program{page, source})
 				case !strings.Contains(compiled, withoutSpacing(source)):
 					t.Errorf("no compiled file has this fragment; correct it, or put the same lines into "+
 						"internal/testing/manual/shown_fragments_test.go:\n%s", source)
 				}
 			}
 		})
+	}
+	for _, problem := range compile(t, programs) {
+		t.Error(problem)
+	}
+}
+
+func TestBrokenProgramsAreNoticed(t *testing.T) {
+	broken := []program{
+		{"types.md", "package api\n\nvar n int = \"one\"\n"},
+		{"main.md", "package main\n"},
+		{"internal.md", "package api\n\nimport _ \"rescind/internal/base/defaults\"\n"},
+	}
+	problems := compile(t, append(broken, program{"good.md", "package api\n"}))
+	if len(problems) != len(broken) {
+		t.Fatalf("the problems are %q", problems)
+	}
+	for _, p := range broken {
+		if !slices.ContainsFunc(problems, func(problem string) bool { return strings.HasPrefix(problem, p.page) }) {
+			t.Errorf("no problem names %s: %q", p.page, problems)
+		}
 	}
 }
 
@@ -115,23 +139,85 @@ func isSourceFile(source string) bool {
 	return err == nil
 }
 
-// compile reports the errors in a Go source file.
-func compile(t *testing.T, source string) {
+// program is a block of Go that is a whole source file.
+type program struct{ page, source string }
+
+// compile returns the problems of the programs. One go command compiles them all, because each call takes a second to
+// load their imports. An overlay makes each program a package below the working directory.
+func compile(t *testing.T, programs []program) (problems []string) {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "program.go")
-	if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
+	if len(programs) == 0 {
+		return nil
+	}
+	pageOf := map[string]string{} // by the name of the package's directory
+	contents := map[string]string{}
+	var packages []string
+	for i, p := range programs {
+		dir := fmt.Sprint("program", i)
+		pageOf[dir] = p.page
+		contents[filepath.Join(dir, "program.go")] = writeTemporary(t, []byte(p.source))
+		packages = append(packages, "./"+dir)
+		if strings.Contains(p.source, "package main\n") && !strings.Contains(p.source, "\nfunc main() {") {
+			problems = append(problems, p.page+": the program has no function main")
+		}
+	}
+	overlay, err := json.Marshal(map[string]any{"Replace": contents})
+	if err != nil {
 		t.Fatal(err)
 	}
 
-	// The go command resolves the file's imports in the module of its working directory.
 	// "list -export" compiles without linking, which takes seconds and would only find a missing main.
-	build := exec.CommandContext(t.Context(), "go", "list", "-export", file)
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Errorf("the code does not compile: %v\n%s", err, out)
+	build := exec.CommandContext(t.Context(), "go", "list", "-e", "-export", "-buildvcs=false",
+		"-json=Dir,Imports,Export,Error,DepsErrors", "-overlay", writeTemporary(t, overlay))
+	build.Args = append(build.Args, packages...)
+	build.Stderr = t.Output()
+	out, err := build.Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
 	}
-	if strings.Contains(source, "package main\n") && !strings.Contains(source, "\nfunc main() {") {
-		t.Error("the program has no function main")
+
+	listed := json.NewDecoder(bytes.NewReader(out))
+	for range programs {
+		var p builtPackage
+		if err := listed.Decode(&p); err != nil {
+			t.Fatal(err)
+		}
+		if problem := p.problem(); problem != "" {
+			problems = append(problems, pageOf[filepath.Base(p.Dir)]+": "+problem)
+		}
 	}
+	return problems
+}
+
+// builtPackage is what "go list -export" reports about a program.
+type builtPackage struct {
+	Dir, Export string
+	Imports     []string
+	Error       struct{ Err string }
+	DepsErrors  []struct{ Err string }
+}
+
+// problem returns why a user could not compile the program, or "".
+func (p builtPackage) problem() string {
+	if p.Export == "" || p.Error.Err != "" || len(p.DepsErrors) > 0 {
+		return fmt.Sprint("the code does not compile: ", p.Error.Err, p.DepsErrors)
+	}
+	for _, imported := range p.Imports {
+		if strings.Contains(imported+"/", "/internal/") { // The compiler allows this only inside the repository.
+			return "the code imports the internal package " + imported
+		}
+	}
+	return ""
+}
+
+// writeTemporary returns the path of a new file with this content.
+func writeTemporary(t *testing.T, content []byte) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(file, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
 }
 
 func goBlocks(text string) []string { return blocksOf(text, "go") }
