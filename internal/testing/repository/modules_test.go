@@ -3,9 +3,11 @@ package repository_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,9 +68,11 @@ func TestApplicationKeepsItsVersions(t *testing.T) {
 	app.write("main.go", string(hello))
 	app.mustRun("mod", "edit", "-require", "rescind@v0.0.0", "-replace", "rescind="+source)
 	app.mustRun("mod", "tidy")
-	for module, version := range old {
-		if got := app.mustRun("list", "-m", "-f", "{{.Version}}", module); got != version {
-			t.Errorf("Rescind raises %s from %s to %s", module, version, got)
+	modules := slices.Sorted(maps.Keys(old))
+	versions := strings.Fields(app.mustRun(append([]string{"list", "-m", "-f", "{{.Version}}"}, modules...)...))
+	for i, module := range modules {
+		if versions[i] != old[module] {
+			t.Errorf("Rescind raises %s from %s to %s", module, old[module], versions[i])
 		}
 	}
 }

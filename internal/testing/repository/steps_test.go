@@ -6,13 +6,16 @@ package repository_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"rescind/internal/testing/fixtures"
@@ -33,7 +36,7 @@ var (
 	tagsArgument    = regexp.MustCompile(` -tags (\S+)`)
 	runArgument     = regexp.MustCompile(` -run[ =]('[^']*'|\w+|"\w+)`)
 
-	testFunction   = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\(`)
+	testFunction   = regexp.MustCompile(`\nfunc ((?:Test|Fuzz|Example)\w*)\(`)
 	innermostGroup = regexp.MustCompile(`\(([^()]*)\)(\??)`)
 )
 
@@ -96,18 +99,25 @@ func TestSkippedPartFailsOnlyInTheWorkflow(t *testing.T) {
 
 func TestStepsNameExistingPackagesAndTests(t *testing.T) {
 	t.Chdir(root)
-	known := knownTests{}
+	scriptOf := map[string]string{}
 	for _, script := range append(stepFiles(t), ".ci/nightly", "Makefile") {
 		for _, command := range goCommand.FindAllString(readScript(t, script), -1) {
-			if err := checkCommand(command, known); err != nil {
-				t.Errorf("%s: %s: %v", script, command, err)
-			}
+			scriptOf[command] = script
+		}
+	}
+
+	commands := slices.Sorted(maps.Keys(scriptOf))
+	known := listPackages(t, commands)
+	for _, command := range commands {
+		if err := checkCommand(t, command, known); err != nil {
+			t.Errorf("%s: %s: %v", scriptOf[command], command, err)
 		}
 	}
 }
 
 func TestBrokenStepsAreNoticed(t *testing.T) {
 	t.Chdir(root)
+	var commands []string
 	for _, line := range []string{
 		"go test ./missing",
 		"go test ./e2e/proxies", // The package exists, but in another workspace.
@@ -115,38 +125,102 @@ func TestBrokenStepsAreNoticed(t *testing.T) {
 		"go test ./filter -run TestNightlyPartsExist",
 		"go test ./internal/testing/repository -v -run '^Test(NightlyPartsExist|Missing)$' | tee out",
 	} {
-		if checkCommand(goCommand.FindString(line), knownTests{}) == nil {
-			t.Errorf("this line passes: %s", line)
+		commands = append(commands, goCommand.FindString(line))
+	}
+
+	known := listPackages(t, commands)
+	for _, command := range commands {
+		if checkCommand(t, command, known) == nil {
+			t.Errorf("this command passes: %s", command)
 		}
 	}
 }
 
-// knownTests holds the results of testsOf by its arguments, because many steps name the same packages.
-type knownTests map[string][]string
+// buildContext is what decides how the go command resolves a package's name.
+type buildContext struct{ dir, tags string }
+
+// foundPackage is a package that a command names.
+type foundPackage struct {
+	Dir                       string
+	Match                     []string // These are the arguments that name the package.
+	TestGoFiles, XTestGoFiles []string
+	Error                     *struct{ Err string }
+}
+
+// parseCommand returns the context of a command, and its package arguments. A command outside the tree has none.
+func parseCommand(command string) (c buildContext, arguments []string) {
+	c.dir = filepath.Join(submatches(workingDir, command)...)
+	c.tags = strings.Join(submatches(tagsArgument, command), ",")
+	if strings.Contains(c.dir, "$") {
+		return c, nil
+	}
+	for _, argument := range submatches(packageArgument, command) {
+		arguments = append(arguments, strings.TrimSuffix(argument, "/")) // The go command reports it in this form.
+	}
+	return c, arguments
+}
+
+// listPackages finds the packages that the commands name, with one call of the go command for each context.
+func listPackages(t *testing.T, commands []string) map[buildContext][]foundPackage {
+	named := map[buildContext][]string{}
+	for _, command := range commands {
+		if c, arguments := parseCommand(command); len(arguments) > 0 {
+			named[c] = append(named[c], arguments...)
+		}
+	}
+
+	known := map[buildContext][]foundPackage{}
+	for c, arguments := range named {
+		slices.Sort(arguments)
+		list := exec.Command("go", "list", "-e", "-find", "-json=Dir,Match,TestGoFiles,XTestGoFiles,Error")
+		list.Args = slices.Concat(list.Args, []string{"-tags=" + c.tags}, slices.Compact(arguments))
+		list.Dir = c.dir
+		list.Env = append(list.Environ(), "GOOS=linux")
+		list.Stderr = t.Output()
+		out, err := list.Output()
+		if err != nil {
+			t.Fatalf("go list in %q: %v", c.dir, err)
+		}
+		for listed := json.NewDecoder(bytes.NewReader(out)); listed.More(); {
+			var p foundPackage
+			if err := listed.Decode(&p); err != nil {
+				t.Fatal(err)
+			}
+			known[c] = append(known[c], p)
+		}
+	}
+	return known
+}
 
 // checkCommand returns an error unless the command's packages load, and each alternative of its -run matches a test.
-func checkCommand(command string, known knownTests) error {
-	dir := filepath.Join(submatches(workingDir, command)...)
-	packages := submatches(packageArgument, command)
-	isOutsideTheTree := strings.Contains(dir, "$")
-	if isOutsideTheTree || len(packages) == 0 {
+func checkCommand(t *testing.T, command string, known map[buildContext][]foundPackage) error {
+	c, arguments := parseCommand(command)
+	if len(arguments) == 0 {
 		return nil
 	}
 
-	tags := strings.Join(submatches(tagsArgument, command), ",")
-	key := fmt.Sprintln(dir, tags, packages)
-	if _, isKnown := known[key]; !isKnown {
-		tests, err := testsOf(dir, tags, packages)
-		if err != nil {
-			return err
+	var packages []foundPackage
+	for _, argument := range arguments {
+		before := len(packages)
+		for _, p := range known[c] {
+			if !slices.Contains(p.Match, argument) {
+				continue
+			}
+			if p.Error != nil {
+				return errors.New(p.Error.Err)
+			}
+			packages = append(packages, p)
 		}
-		known[key] = tests
+		if len(packages) == before {
+			return fmt.Errorf("no package matches %s", argument)
+		}
 	}
 
+	tests := sync.OnceValue(func() []string { return testsOf(t, packages) }) // Most commands select no tests.
 	for _, quoted := range submatches(runArgument, command) {
 		for _, pattern := range alternatives(strings.Trim(quoted, `'"`)) {
 			topLevel, _, _ := strings.Cut(pattern, "/")
-			if topLevel != "^$" && !slices.ContainsFunc(known[key], regexp.MustCompile(topLevel).MatchString) {
+			if topLevel != "^$" && !slices.ContainsFunc(tests(), regexp.MustCompile(topLevel).MatchString) {
 				return fmt.Errorf("no test matches %s", topLevel)
 			}
 		}
@@ -166,36 +240,15 @@ func alternatives(pattern string) (all []string) {
 	return all
 }
 
-// testsOf returns the tests of some packages, which the go command must find from dir. It compiles nothing.
-func testsOf(dir, tags string, packages []string) (tests []string, err error) {
-	var complaint bytes.Buffer
-	list := exec.Command("go", "list", "-find", "-json=Dir,TestGoFiles,XTestGoFiles", "-tags="+tags)
-	list.Args = append(list.Args, packages...)
-	list.Dir = dir
-	list.Env = append(list.Environ(), "GOOS=linux")
-	list.Stderr = &complaint
-	out, err := list.Output()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s", err, &complaint)
-	}
-
-	for listed := json.NewDecoder(bytes.NewReader(out)); listed.More(); {
-		var p struct {
-			Dir                       string
-			TestGoFiles, XTestGoFiles []string
-		}
-		if err := listed.Decode(&p); err != nil {
-			return nil, err
-		}
+// testsOf returns the names of the packages' tests.
+func testsOf(t *testing.T, packages []foundPackage) (tests []string) {
+	for _, p := range packages {
 		for _, file := range slices.Concat(p.TestGoFiles, p.XTestGoFiles) {
-			source, err := os.ReadFile(filepath.Join(p.Dir, file))
-			if err != nil {
-				return nil, err
-			}
-			tests = append(tests, submatches(testFunction, string(source))...)
+			source := fixtures.ReadText(t, filepath.Join(p.Dir, file))
+			tests = append(tests, submatches(testFunction, source)...)
 		}
 	}
-	return tests, nil
+	return tests
 }
 
 // stepFiles returns the scripts that define the steps.
