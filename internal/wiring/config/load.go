@@ -115,8 +115,10 @@ type reading struct {
 }
 
 func newReading(l Loader) *reading {
-	r := &reading{config: new(Config), known: map[string]setting{}, values: map[string]value{}, read: l.ReadFile}
+	r := &reading{config: new(Config), read: l.ReadFile}
 	r.auto, r.hasDB, r.settings = l.Auto, l.HasDB, r.config.settings()
+	r.known = make(map[string]setting, len(r.settings))
+	r.values = make(map[string]value, len(r.settings))
 	r.isLean = l.Lean
 	r.emptySources = map[string]string{}
 	if r.read == nil {

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // good holds three values for each setting whose forms or bounds deserve a test. All are accepted, the first is not the
@@ -181,18 +183,29 @@ func settled(c *Config) Config {
 	return bare
 }
 
+func TestMain(m *testing.M) {
+	fixtures.CollectLessGarbage()
+	m.Run()
+}
+
 // TestPrecedence: for every key, a flag beats the environment, which beats the
 // file, which beats the default, whichever of them are given, and a value
 // means the same in all of them.
 func TestPrecedence(t *testing.T) {
 	t.Parallel()
-	for _, s := range Settings() {
+	forms := []string{"--key value", "--key=value", "-key value"}
+	for i, s := range Settings() {
 		t.Run(s.Key, func(t *testing.T) {
 			values := samples(t, s.Key)
+			asFlag := map[string]*Config{}
+			for _, v := range append(values[:], s.Default) {
+				asFlag[v], _ = load([]string{"--" + s.Key + "=" + v}, needs[s.Key], "") // checkPrecedence reports a nil.
+			}
+			oneForm := []string{forms[i%len(forms)]} // The keys take turns.
 			for _, file := range []bool{false, true} {
 				for _, environment := range []string{"unset", "empty", "set"} {
-					for _, form := range []string{"", "--key value", "--key=value", "-key value"} {
-						checkPrecedence(t, s, values, file, environment, form)
+					for _, form := range append([]string{""}, fixtures.Sample(oneForm, forms)...) {
+						checkPrecedence(t, s, values, asFlag, file, environment, form)
 						values = [3]string{values[1], values[2], values[0]} // each source gets each value
 					}
 				}
@@ -202,8 +215,10 @@ func TestPrecedence(t *testing.T) {
 }
 
 // checkPrecedence gives s the first of the values in a file, the second in the environment and the third as a flag of
-// the given form. It leaves out the sources that are false, unset or empty.
-func checkPrecedence(t *testing.T, s Setting, values [3]string, hasFile bool, environment, form string) {
+// the given form. It leaves out the sources that are false, unset or empty. asFlag has the result of each value alone.
+func checkPrecedence(
+	t *testing.T, s Setting, values [3]string, asFlag map[string]*Config, hasFile bool, environment, form string,
+) {
 	var args, environ []string
 	file, want, source := "", s.Default, "default"
 	if hasFile {
@@ -234,9 +249,9 @@ func checkPrecedence(t *testing.T, s Setting, values [3]string, hasFile bool, en
 	if from, _, _ := strings.Cut(got.sources[s.Key], ","); from != source {
 		t.Fatalf("%s is from %s, want %s", s.Key, from, source)
 	}
-	direct, err := load([]string{"--" + s.Key + "=" + want}, needs[s.Key], "")
-	if err != nil {
-		t.Fatal(err)
+	direct := asFlag[want]
+	if direct == nil {
+		t.Fatalf("%s refuses %q as a flag", s.Key, want)
 	}
 	if !reflect.DeepEqual(settled(got), settled(direct)) {
 		t.Fatalf("%s as %q from %s gives %+v, as a flag %+v", s.Key, want, source, got, direct)
@@ -249,7 +264,8 @@ func TestRoundTrip(t *testing.T) {
 	t.Parallel()
 	standard := mustLoad(t, nil, nil, "")
 	for _, s := range Settings() {
-		for k, v := range samples(t, s.Key) {
+		values := samples(t, s.Key)
+		for k, v := range values[:fixtures.Sample(1, len(values))] {
 			byFlag := settled(mustLoad(t, []string{"--" + s.Key, v}, needs[s.Key], ""))
 			byEnviron := settled(mustLoad(t, nil, append([]string{s.Env + "=" + v}, needs[s.Key]...), ""))
 			byFile := mustLoad(t, nil, needs[s.Key], inFile(s.Key, v))
