@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -40,6 +41,7 @@ func serveOver(t *testing.T, protocol string, h http.Handler) (send func(method,
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.EnableHTTP2 = strings.HasPrefix(protocol, "HTTP/2")
 	if strings.HasSuffix(protocol, "TLS") {
+		server.TLS = quickTLS(t)
 		server.StartTLS()
 	} else {
 		server.Start()
@@ -66,6 +68,14 @@ func serveOver(t *testing.T, protocol string, h http.Handler) (send func(method,
 		body, err := io.ReadAll(answer.Body)
 		return download{status: answer.StatusCode, header: answer.Header, body: string(body), isBroken: err != nil}
 	}
+}
+
+// quickTLS makes a handshake cheaper than with httptest's RSA key and the default key exchange.
+func quickTLS(t *testing.T) *tls.Config {
+	dir := t.TempDir()
+	fixtures.WriteServerCertificate(t, dir, 1)
+	certificate := must(tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")))
+	return &tls.Config{Certificates: []tls.Certificate{certificate}, CurvePreferences: []tls.CurveID{tls.X25519}}
 }
 
 // oldTransport speaks HTTP/1.0, as nginx does by default.

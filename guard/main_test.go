@@ -10,5 +10,6 @@ import (
 func TestMain(m *testing.M) {
 	slog.SetDefault(slog.New(slog.DiscardHandler))
 	fixtures.RunInParallel(4) // The parallel tests mostly wait for the next second, or for a follower.
+	fixtures.CollectLessGarbage()
 	m.Run()
 }

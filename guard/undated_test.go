@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind/guard"
+	"rescind/internal/testing/fixtures"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -40,7 +41,8 @@ func TestTooShortAnAccessLifetimeNamesItsCure(t *testing.T) {
 	withTwoLifetimes(t, time.Hour, func(t *testing.T, g *guard.Guard, log *bytes.Buffer) {
 		const cure = "if such tokens have several lifetimes, leave guard.Config.Issuer.AccessLifetime out"
 		want(t, call(me(g), "/", withoutIat(time.Hour)), 200, "")
-		remembered := withoutIat(month)
+		life := fixtures.Sample(4*time.Hour, month) // The guard works in each virtual second.
+		remembered := withoutIat(life)
 		want(t, call(me(g), "/", remembered), 401, "lives longer")
 		wantText(t, errOf(g.Check(t.Context(), remembered)), cure)
 		if strings.Count(log.String(), cure) != 1 {
@@ -49,7 +51,7 @@ func TestTooShortAnAccessLifetimeNamesItsCure(t *testing.T) {
 
 		// In its last hour the token looks new, and so escapes an earlier logout of its user.
 		wantErr(t, g.LogoutUser(t.Context(), "ada"), nil)
-		time.Sleep(month - 30*time.Minute)
+		time.Sleep(life - 30*time.Minute)
 		want(t, call(me(g), "/", remembered), 200, "")
 	})
 }

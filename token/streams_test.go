@@ -12,6 +12,7 @@ import (
 
 	"rescind"
 	"rescind/internal/protocol/nodeapi"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/tokens/statuslist"
 	"rescind/token/jwks"
 )
@@ -83,7 +84,8 @@ func wantStream(t *testing.T, stream context.Context, want error) {
 
 func TestIdleStreamsCostNoChecks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const streams, ticks = 10_000, 100
+		const ticks = 100
+		streams := fixtures.Sample[int64](2_000, 10_000)
 		v, n := streamVerifier(t, hsIssuer())
 		var all []context.Context
 		for i := range streams {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"testing"
+	"testing/synctest"
 
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
@@ -11,7 +12,9 @@ import (
 
 // This test changes the process's memory limit, so it must not run in parallel.
 func TestDefaultListFitsTheMemoryLimit(t *testing.T) {
-	eachImport(t, testDefaultListFitsTheMemoryLimit)
+	eachImport(t, func(t *testing.T, via entrance) {
+		synctest.Test(t, func(t *testing.T) { testDefaultListFitsTheMemoryLimit(t, via) })
+	})
 }
 
 func testDefaultListFitsTheMemoryLimit(t *testing.T, via entrance) {

@@ -16,11 +16,12 @@ import (
 
 	"rescind/guard/sessions"
 	"rescind/internal/storage/sessionstore"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
 var (
-	modelSeeds = flag.Uint64("model.seeds", 10, "how many seeds TestModel plays")
+	modelSeeds = flag.Uint64("model.seeds", fixtures.Sample[uint64](2, 10), "how many seeds TestModel plays")
 	modelFirst = flag.Uint64("model.first", 1, "the first seed of TestModel")
 )
 

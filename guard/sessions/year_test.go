@@ -14,6 +14,7 @@ import (
 	"rescind/guard"
 	"rescind/guard/sessions"
 	"rescind/internal/storage/sessionstore"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
@@ -33,7 +34,7 @@ const (
 // and the others are abandoned. The table and the list must level off. Without -year.days, the month is short.
 func TestAYearOfSessions(t *testing.T) {
 	const users = 40
-	month := 4 * time.Hour
+	month := fixtures.Sample(2*time.Hour, 4*time.Hour)
 	months := 4
 	if *yearDays > 0 {
 		if *yearDays < 120 {
