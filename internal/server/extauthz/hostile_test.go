@@ -156,7 +156,7 @@ func TestAttackRepeatedHeaders(t *testing.T) {
 		}
 	}
 	var most int64
-	for end := time.Now().Add(2 * time.Second); time.Now().Before(end); {
+	for end := time.Now().Add(fixtures.Sample(time.Second, 2*time.Second)); time.Now().Before(end); {
 		most = max(most, heap()-before)
 	}
 	t.Logf("%d bytes sent took %d", sent, most)
@@ -167,6 +167,7 @@ func TestAttackRepeatedHeaders(t *testing.T) {
 
 // TestAttackCallsWithoutMessage: calls that begin and send nothing more end by themselves.
 func TestAttackCallsWithoutMessage(t *testing.T) {
+	t.Parallel()
 	limiter := NewCallLimiter(1000, slog.New(slog.DiscardHandler))
 	server := newGRPCServer(readyAPI{}, limiter, 300*time.Millisecond, nil)
 	addr := listen(t, server.Serve, server.Stop)
@@ -300,6 +301,7 @@ func (c *untimedConn) SetWriteDeadline(deadline time.Time) error {
 // TestAttackClientThatTakesNoAnswers: it begins calls, fills them and resets them. grpc-go keeps each until its stuck
 // writer has got to it. The test cannot run in virtual time, because the server's reader waits for a mutex.
 func TestAttackClientThatTakesNoAnswers(t *testing.T) {
+	t.Parallel()
 	server, l := NewGRPCServer(readyAPI{}, nil), make(pipes)
 	var serving sync.WaitGroup
 	defer serving.Wait()

@@ -176,6 +176,7 @@ func spiffe(c *x509.Certificate) {
 }
 
 func TestAdminsByCertificate(t *testing.T) {
+	t.Parallel()
 	ours, others := newAuthority(t, "ours"), newAuthority(t, "others")
 	between := &authority{t: t, key: newKey(t)}
 	between.cert = ours.sign(&x509.Certificate{

@@ -10,7 +10,6 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/testing/apitest"
 	"rescind/token"
@@ -251,7 +250,7 @@ func TestTheFormsWithATokenThatADefaultRefuses(t *testing.T) {
 			t.Parallel()
 			log := slog.New(slog.DiscardHandler)
 			node, err := cluster.Open(t.Context(), cluster.Config{
-				Drivers: drivers.All,
+				Drivers: apitest.BlankDisks,
 				DataDir: t.TempDir(), EmptyUntil: c.emptyUntil, Logger: log,
 			})
 			if err != nil {

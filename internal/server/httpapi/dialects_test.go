@@ -12,6 +12,7 @@ import (
 )
 
 func TestTokenSchemes(t *testing.T) {
+	t.Parallel()
 	sign := func(pairs ...any) string {
 		raw, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, apitest.Claims(pairs...)).SignedString(apitest.Secret)
 		return raw

@@ -11,7 +11,6 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/oauth"
 	"rescind/internal/server/provider"
@@ -38,7 +37,7 @@ func newRecordsRig(t *testing.T, only issuer.Only, clientRate float64) *recordsR
 	quiet := slog.New(slog.DiscardHandler)
 	node := must(cluster.Open(t.Context(),
 		cluster.Config{
-			Drivers: drivers.All,
+			Drivers: apitest.BlankDisks,
 			DataDir: t.TempDir(), Logger: quiet, MaxRevocations: smallList,
 			EmptyUntil: fixtures.EmptyUntil(),
 		}))

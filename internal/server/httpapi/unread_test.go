@@ -20,6 +20,7 @@ import (
 // at once and the body is not asked for. Where the body holds the credentials, and only
 // there, it is read.
 func TestAttackBodiesNobodyMaySend(t *testing.T) {
+	t.Parallel()
 	r := apitest.NewTransmittingRig(t, func(c *httpapi.Config) {
 		c.Clients = []httpapi.Client{{ID: "app", SecretHash: apitest.SecretHash(t, apitest.AppSecret), Introspect: true}}
 	})

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"rescind/cluster"
-	"rescind/cluster/drivers"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/guard"
@@ -197,7 +196,7 @@ func TestLogoutEndsARefreshTokenWhereverItIsSent(t *testing.T) {
 	t.Parallel()
 	key := bytes.Repeat([]byte{7}, 32)
 	member := must(cluster.Open(t.Context(), cluster.Config{
-		Drivers: drivers.All,
+		Drivers: apitest.BlankDisks,
 		DataDir: t.TempDir(), Key: key, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}, Logger: quiet,
 		EmptyUntil: fixtures.EmptyUntil(),
 	}))
@@ -273,7 +272,7 @@ func TestOldRefreshTokenOfTheOwnIssuerEndsNoLaterLogin(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx := t.Context()
 				node := must(cluster.Open(ctx, cluster.Config{
-					Drivers: drivers.All,
+					Drivers: apitest.BlankDisks,
 					DataDir: dir, Logger: quiet,
 					EmptyUntil: fixtures.EmptyUntil(),
 				}))

@@ -9,16 +9,25 @@ import (
 	"time"
 
 	"rescind/cluster"
-	"rescind/cluster/drivers"
 	"rescind/internal/server/httpapi"
 	"rescind/internal/server/provider"
 	"rescind/internal/server/ssf"
 	"rescind/internal/server/statuslist"
+	"rescind/internal/storage/durable"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/storetest"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )
+
+// BlankDisks starts a member without peers whose disk stores nothing. That saves the dozens of syncs with which Pebble
+// creates a data directory. A test of a restart needs drivers.All.
+var BlankDisks = cluster.Drivers{
+	OpenDisk: func(cfg cluster.Config, _ durable.StoreKeys, _ *slog.Logger) (durable.Disk, error) {
+		return storetest.OpenBlankDisk(cfg.DataDir)
+	},
+}
 
 // NewLogoutRig returns a Rig that accepts logout tokens for [RelyingParty].
 func NewLogoutRig(t testing.TB) *Rig {
@@ -31,7 +40,7 @@ func NewCheckingRig(t *testing.T, header string) *Rig {
 	t.Helper()
 	node, err := cluster.Open(t.Context(),
 		cluster.Config{
-			Drivers: drivers.All,
+			Drivers: BlankDisks,
 			Name:    "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 			EmptyUntil: fixtures.EmptyUntil(),
 		})
@@ -139,7 +148,7 @@ func NewStatusListRig(t testing.TB, n interface {
 func NewSuspensionRig(t *testing.T, change ...func(*httpapi.Config)) (*Rig, *cluster.Node) {
 	t.Helper()
 	node, err := cluster.Open(t.Context(), cluster.Config{
-		Drivers: drivers.All,
+		Drivers: BlankDisks,
 		DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		EmptyUntil: fixtures.EmptyUntil(),
 	})
