@@ -37,6 +37,20 @@ var misplacedSecrets = []string{
 	"django-insecure-7!%x@" + secretMark,
 }
 
+// secretsFor returns the secrets for the nth place of a test. In the quick sample, the places take turns with them.
+func secretsFor(n int) []string {
+	count := len(misplacedSecrets)
+	return fixtures.Sample([]string{misplacedSecrets[2*n%count], misplacedSecrets[(2*n+1)%count]}, misplacedSecrets)
+}
+
+// putSettings writes node.yaml as a new file. Replacing a file takes milliseconds, because ext4 then flushes it.
+func putSettings(t *testing.T, text string) {
+	os.Remove("node.yaml")
+	if err := os.WriteFile("node.yaml", []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // expectNoSecret runs a command. If the command fails, it must not repeat the secret.
 func expectNoSecret(t *testing.T, args ...string) {
 	t.Helper()
@@ -65,7 +79,7 @@ func TestNoSettingRepeatsASecret(t *testing.T) {
 	t.Chdir(t.TempDir())
 	fixtures.WriteFeatureFiles(t, ".")
 	expectCommand(t, 0, "", "keys generate --dir .")
-	for _, s := range config.Settings() {
+	for i, s := range config.Settings() {
 		args := []string{"config", "check", "--config=node.yaml"}
 		for _, need := range fileNeeds[s.Key] {
 			args = append(args, "--"+need)
@@ -74,19 +88,19 @@ func TestNoSettingRepeatsASecret(t *testing.T) {
 			args = append(args, "--nats.url=nats://127.0.0.1:1", "--checks.on-stale=serve")
 		}
 		section, name, _ := strings.Cut(s.Key, ".")
-		for _, secret := range misplacedSecrets {
-			put(t, "node.yaml", fmt.Sprintf("%s: {%s: %q}", section, name, secret))
+		for _, secret := range secretsFor(i) {
+			putSettings(t, fmt.Sprintf("%s: {%s: %q}", section, name, secret))
 			expectNoSecret(t, args...)
 			expectNoSecret(t, append(args, "--embedded")...)
 		}
 		if s.Key != "tokens.issuers" {
 			continue
 		}
-		for _, field := range s.Entry {
-			for _, secret := range misplacedSecrets {
+		for j, field := range s.Entry {
+			for _, secret := range secretsFor(j) {
 				for _, keys := range []string{"", "hs256-secret-file: secret,"} {
 					entry := fmt.Sprintf("{issuer: 'https://a.example', %s %s: %q}", keys, field.Name, secret)
-					put(t, "node.yaml", "tokens: {issuers: ["+entry+"]}")
+					putSettings(t, "tokens: {issuers: ["+entry+"]}")
 					expectNoSecret(t, args...)
 				}
 			}
@@ -147,11 +161,11 @@ func TestSecretIsNoPathBecauseTheCommandMadeItOne(t *testing.T) {
 func TestAutoOpenRepeatsNoSecret(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // Open reads all its files before it waits.
-	for _, s := range config.Settings() {
+	for i, s := range config.Settings() {
 		if !strings.HasSuffix(s.Key, "-file") && s.Key != "tokens.issuers" && s.Key != "revocations.max" {
 			continue
 		}
-		for _, secret := range misplacedSecrets {
+		for _, secret := range secretsFor(i) {
 			variables := map[string]string{s.Env: secret, "RESCIND_ADMIN_ADDR": "127.0.0.1:0"}
 			g, err := auto.Open(ctx, guard.Config{
 				Secret: []byte("q7Vn2xLp9ZcR4tYw8KdHs3BmJf6GaE1u"), Lifetime: time.Hour,
