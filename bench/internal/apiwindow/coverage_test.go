@@ -174,6 +174,7 @@ func (s *rememberingSite) serve(t *testing.T) apiclient.Description {
 }
 
 func TestALoginPageThatOpensASession(t *testing.T) {
+	t.Parallel()
 	for _, location := range []string{"/app/in", "in?next={token}#top", "http://replica1/app/in"} {
 		inVirtualTime(t, "is found at "+location, func(t *testing.T) {
 			site := &rememberingSite{location: location}
@@ -213,6 +214,7 @@ func TestALoginPageThatOpensASession(t *testing.T) {
 }
 
 func TestNoRedirectLeavesTheURL(t *testing.T) {
+	t.Parallel()
 	for _, location := range []string{
 		"http://replica2/app/in", "//replica2/app/in", "https://replica1/app/in", "http://replica1@replica2/app/in",
 		"/in", "/application", "/app/../in", "%",

@@ -104,6 +104,7 @@ func (a *pairAPI) serve(t *testing.T) apiclient.Description {
 }
 
 func TestAThiefWhoRefreshesBeforeTheLogout(t *testing.T) {
+	t.Parallel()
 	const escapes = "failed: a thief who refreshes before the logout keeps access"
 	const isStopped = "The token was never accepted after its logout's answer"
 

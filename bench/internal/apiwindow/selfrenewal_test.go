@@ -56,6 +56,7 @@ func (a *selfRenewingAPI) serve(t *testing.T) apiclient.Description {
 }
 
 func TestATokenThatRenewsItself(t *testing.T) {
+	t.Parallel()
 	for name, place := range map[string]func(*apiclient.Description){
 		"as a bearer token":     func(*apiclient.Description) {},
 		"in a cookie":           func(d *apiclient.Description) { d.TokenTo = "cookie:s" },
@@ -80,6 +81,7 @@ func TestATokenThatRenewsItself(t *testing.T) {
 }
 
 func TestTheVerdictNamesSecretsBesideATokenThatRenewsItself(t *testing.T) {
+	t.Parallel()
 	const (
 		keep     = `"keep":"0123456789abcdef"`
 		harmless = `"expires_in":60,"expires_at":"2030-01-01T00:00:00Z","token_type":"Bearer",` +

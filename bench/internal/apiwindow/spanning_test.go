@@ -80,6 +80,7 @@ func (s *rollingSite) serve(t *testing.T, urls int) apiclient.Description {
 }
 
 func TestARequestThatSavesALoggedOutSession(t *testing.T) {
+	t.Parallel()
 	for name, site := range map[string]struct {
 		reads, saves, deletes time.Duration
 		redirects             bool
