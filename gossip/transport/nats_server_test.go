@@ -136,8 +136,11 @@ func TestANodeMovesToAServerThatItsURLOmits(t *testing.T) {
 			n.MoveTo(t.Context(), want)
 			return n.Server().Is(want)
 		})
+		n.in.drain()
 		msg := fmt.Append(nil, "at server ", i)
-		peer.Broadcast(msg)
-		n.in.await(t, msg)
+		fixtures.Eventually(t, "a message arrives", func() bool {
+			peer.Broadcast(msg) // NATS drops it if the server does not have the node's subscription yet.
+			return len(n.in) > 0 && string(<-n.in) == string(msg)
+		})
 	}
 }
