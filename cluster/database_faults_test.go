@@ -3,21 +3,28 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqlmodel"
 )
 
 // These tests play single faults in a databaseWorld, whose oracle judges every answer.
 
-// inEachOutage runs the test for each way in which a database fails, in a world with count replicas.
+// inEachOutage runs the test for each way in which a database fails, in a world with count replicas. The quick
+// sample is one of those ways, which differs from case to case.
 func inEachOutage(t *testing.T, name string, count int, test func(*databaseWorld, sqlmodel.Faults)) {
 	faults := map[string]sqlmodel.Faults{"down": databaseDown, "silent": databaseSilent, "read-only": databaseReadOnly}
-	for how, fault := range faults {
+	ways := slices.Sorted(maps.Keys(faults))
+	pick := crc32.ChecksumIEEE(fmt.Append(nil, t.Name(), name, count)) % uint32(len(ways))
+	for _, how := range fixtures.Sample(ways[pick:pick+1], ways) {
 		runInVirtualTime(t, fmt.Sprint(name, ", ", how, " under ", count), func(t *testing.T) {
-			test(newDatabaseWorld(t, count), fault)
+			test(newDatabaseWorld(t, count), faults[how])
 		})
 	}
 }
@@ -208,7 +215,9 @@ func TestAReplicaThatRunsAtTheSameAddressIsCalled(t *testing.T) {
 
 func TestAnOutageMayBeginAtAnyTimeOfAStart(t *testing.T) {
 	t.Parallel()
-	for after := time.Millisecond; after < 2*time.Second; after += after/2 + time.Millisecond {
+	growth := fixtures.Sample(5, 0.5)
+	next := func(d time.Duration) time.Duration { return d + time.Duration(growth*float64(d)) + time.Millisecond }
+	for after := time.Millisecond; after < 2*time.Second; after = next(after) {
 		runInVirtualTime(t, after.String(), func(t *testing.T) {
 			w := newDatabaseWorld(t, 2)
 			added := w.start("")

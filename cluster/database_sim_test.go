@@ -10,11 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqlmodel"
 )
 
 var (
-	databaseSeeds     = flag.Int("sim.database", 12, "the number of seeds of TestSimDatabase")
+	databaseSeeds     = flag.Int("sim.database", fixtures.Sample(3, 12), "the number of seeds of TestSimDatabase")
 	firstDatabaseSeed = flag.Int("sim.first", 1, "the first seed of TestSimDatabase")
 )
 

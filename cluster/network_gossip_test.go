@@ -45,7 +45,7 @@ func TestGossipFlood(t *testing.T) {
 		}
 	}
 	var ids []string
-	for _, prefix := range []string{"a-", "b-", "c-", "d-"} {
+	for _, prefix := range fixtures.Sample([]string{"a-"}, []string{"a-", "b-", "c-", "d-"}) {
 		flood()
 		ids = append(ids, r.burst(0, 500, prefix)...)
 	}

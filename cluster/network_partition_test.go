@@ -97,7 +97,7 @@ func (s split) during(records int, f func()) (p50, p99 time.Duration, wrong int)
 // meanwhile.
 func TestHealedSplit(t *testing.T) {
 	// The test computes for seconds in real time, so it runs alone to stay well within fixtures.Patience.
-	records := 30_000
+	records := fixtures.Sample(3000, 30_000)
 	if testing.Short() {
 		records = 3000 // the race detector makes this ten times slower
 	}

@@ -466,7 +466,7 @@ func siblingOf(token rescind.Token) rescind.Token {
 // The end of a partition reveals many double uses at once, and each of their sessions ends.
 func TestDoubleUsesInABurst(t *testing.T) {
 	t.Parallel()
-	const many = 3000
+	many := fixtures.Sample(300, 3000)
 	n := alone(t, func(c *Config) { c.RevokeDoubleUsed = true })
 	tokens := make([]rescind.Token, many)
 	var uses sync.WaitGroup

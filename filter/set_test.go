@@ -15,6 +15,7 @@ import (
 
 	"rescind"
 	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/testing/fixtures"
 )
 
 var testPRF = newPRF([16]byte(testKey[:16]))
@@ -162,7 +163,7 @@ var everything = recordfmt.Range{To: recordfmt.End}
 // TestNoFalseNegative checks tokens that have been revoked while one goroutine
 // adds and another sweeps at full speed, all in one shard.
 func TestNoFalseNegative(t *testing.T) {
-	const n = 8_000
+	n := fixtures.Sample(2_000, 8_000)
 	s := newSet(0)
 	tokens, records := make([]rescind.Token, 0, n), make([]rescind.Record, 0, n)
 	for i := 0; len(tokens) < n; i++ {
@@ -193,7 +194,7 @@ func TestNoFalseNegative(t *testing.T) {
 		}
 	})
 	wg.Go(func() {
-		for added.Load() < n {
+		for added.Load() < int64(n) {
 			s.Sweep(0, now)
 		}
 	})
@@ -211,7 +212,7 @@ func TestNoFalseNegative(t *testing.T) {
 						return
 					}
 				}
-				if upto == n {
+				if upto == int64(n) {
 					return
 				}
 			}

@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // withFormerMembers runs test on a cluster of two, for each kind of node and each way in which others may have stopped.
+// The quick sample has one way for each kind.
 func withFormerMembers(t *testing.T, test func(m *mixedCluster, inMemory, saidGoodbye bool)) {
 	for _, inMemory := range []bool{true, false} {
-		for _, saidGoodbye := range []bool{true, false} {
+		for _, saidGoodbye := range fixtures.Sample([]bool{!inMemory}, []bool{true, false}) {
 			t.Run(fmt.Sprintf("in memory %v, said goodbye %v", inMemory, saidGoodbye), func(t *testing.T) {
 				t.Parallel()
 				m := &mixedCluster{t: t}

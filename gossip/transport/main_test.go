@@ -23,7 +23,7 @@ const patience = fixtures.Patience
 func TestMain(m *testing.M) {
 	addressEvery = time.Second
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: dialNameServer}
-	fixtures.RunInParallel(8)
+	fixtures.RunInParallel(16)
 	code := m.Run()
 	deadline := time.Now().Add(patience)
 	for err := goleak.Find(); err != nil && code == 0; err = goleak.Find() {

@@ -24,6 +24,7 @@ func TestOnlyAnotherNameAndKeyMakeAnotherCluster(t *testing.T) {
 		"another name, in a key's rotation": {"staging", [][]byte{otherKey, testKey}, survey.Reset},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			seed := startGossip(t, 1, func(c *MemberlistConfig) { c.Cluster, c.Keys = tc.cluster, tc.keys })
 			node := startGossip(t, 2, nil, seed.Addr())
 			if got := node.Survey(t.Context(), nil, nil).Sightings[seed.Addr()].Response; got != tc.want {

@@ -42,7 +42,7 @@ func TestTableFailsAtEveryStep(t *testing.T) {
 		if testing.Short() {
 			step += 7
 		} else if !*allDamage {
-			step += 2
+			step += fixtures.Sample[int64](7, 2)
 		}
 		var writes atomic.Int64
 		disk := newFaulty(vfs.NewCrashableMem(), syscall.ENOSPC, func(op errorfs.Op) bool {

@@ -11,13 +11,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestPowerLoss takes the power again and again. All that was not synced is
 // lost, or half of it, or none; what Commit had returned nil for is there.
 func TestPowerLoss(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(30) {
+	for seed := range fixtures.Sample[uint64](6, 30) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
 			fs, want, own := vfs.NewCrashableMem(), set{}, uint64(0)

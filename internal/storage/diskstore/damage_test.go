@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // dataDir is the files of a data directory.
@@ -114,7 +115,7 @@ func written(name string, data []byte) int {
 
 // TestFlippedBitIsFoundOrHarmless flips one bit of each byte, in tables of each fifth, by itself. Either the data
 // directory is refused as damaged, or no record is missing. The exception is the last commit, in the few bytes of it
-// that share no sector with the rest. Without -damage.all, which .ci/nightly passes, it takes every third of those
+// that share no sector with the rest. Without -damage.all, which .ci/nightly passes, it takes a sample of those
 // bytes.
 func TestFlippedBitIsFoundOrHarmless(t *testing.T) {
 	t.Parallel()
@@ -135,7 +136,7 @@ func TestFlippedBitIsFoundOrHarmless(t *testing.T) {
 				case testing.Short():
 					step *= 16
 				case !*allDamage:
-					step *= 3
+					step *= fixtures.Sample(11, 3)
 				}
 				end := written(name, good)
 				for at := 0; at < min(len(good), end+2*logForm.header); at += step {
@@ -180,7 +181,7 @@ func TestTornLog(t *testing.T) {
 	}
 	last := -1
 	for length := range len(good) + 1 {
-		if !*allDamage && length%3 != 0 && length%sector != 0 && length != len(good) {
+		if !*allDamage && length%fixtures.Sample(11, 3) != 0 && length%sector != 0 && length != len(good) {
 			continue
 		}
 		for _, tail := range [][]byte{nil, make([]byte, 100), make([]byte, 2*blockLen)} {

@@ -43,7 +43,7 @@ func TestTooManyFilesPass(t *testing.T) {
 				disk.broken.Store(true)
 				want, done := set{}, make(chan error, 1)
 				go func() {
-					for i := range uint64(50) {
+					for i := range fixtures.Sample[uint64](8, 50) {
 						b := many(i)
 						for _, r := range b.Records {
 							want.join(r)

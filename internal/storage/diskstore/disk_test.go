@@ -95,7 +95,7 @@ var kinds = map[string]errorfs.OpKind{
 func TestNoFailingOperationEndsTheProcess(t *testing.T) {
 	t.Parallel()
 	for name, kind := range kinds {
-		for _, file := range []string{".log", ".sst", "MANIFEST", ""} {
+		for _, file := range fixtures.Sample([]string{""}, []string{".log", ".sst", "MANIFEST", ""}) {
 			for _, where := range []string{"memory", "disk"} {
 				if where == "disk" && file != "" && !*allDamage { // The empty name matches every file.
 					continue

@@ -91,7 +91,7 @@ func TestFailedWriteStopsTheStore(t *testing.T) {
 			return op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose
 		},
 	} {
-		for _, cause := range []error{syscall.EIO, syscall.ENOSPC} {
+		for _, cause := range fixtures.Sample([]error{syscall.ENOSPC}, []error{syscall.EIO, syscall.ENOSPC}) {
 			t.Run(fmt.Sprint(name, ", ", cause), func(t *testing.T) {
 				disk := newFaulty(vfs.NewCrashableMem(), cause, fail)
 				s, err := Open("data", Options{Logger: quiet, FS: disk, MemTable: 256 << 10})

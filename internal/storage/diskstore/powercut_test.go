@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestPowerCutAtEveryStep cuts the power before each operation on the disk, while a data directory is made, opened
@@ -29,7 +30,7 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 		mem     = vfs.NewCrashableMem()
 		rng     = rand.New(rand.NewPCG(7, 7)) // guarded by mu
 	)
-	const every = 7 // of the steps that change no name
+	every := fixtures.Sample(21, 7) // of the steps that change no name
 	steps := 0
 	cut := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() != errorfs.OpIsWrite && op.Kind != errorfs.OpOpenDir {
@@ -44,7 +45,7 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 		}
 		cutsHere := 1
 		if names {
-			cutsHere = 2
+			cutsHere = fixtures.Sample(1, 2)
 			if *allDamage {
 				cutsHere = 12
 			}
@@ -135,7 +136,7 @@ func TestSectorsLandInAnyOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const commits = 60
+	commits := fixtures.Sample(18, 60)
 	done := set{}
 	for i := range uint64(commits) {
 		mu.Lock()

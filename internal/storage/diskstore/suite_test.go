@@ -11,6 +11,7 @@ import (
 	"rescind"
 	"rescind/internal/storage/diskstore"
 	"rescind/internal/storage/durable"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
 
@@ -55,6 +56,6 @@ func TestSuite(t *testing.T) {
 		},
 		BucketWidth: diskstore.BucketWidth,
 		Atomic:      true,
-		Crashes:     10,
+		Crashes:     fixtures.Sample(3, 10),
 	})
 }

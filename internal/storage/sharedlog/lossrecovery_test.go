@@ -148,7 +148,7 @@ func (s *site) losses() (noticed, rewritten uint64) {
 	return noticed, rewritten
 }
 
-// 40 revocations are acknowledged, the server's directory is copied, 300 more are acknowledged, and the server starts
+// 40 revocations are acknowledged, the server's directory is copied, many more are acknowledged, and the server starts
 // on the copy. Nothing is acknowledged until the missing records are back, and they are written once.
 func TestServerComesBackOlder(t *testing.T) {
 	t.Parallel()
@@ -160,14 +160,16 @@ func TestServerComesBackOlder(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.process.start(t)
-	s.revoke(300)
+	missing := fixtures.Sample(150, 300)
+	s.revoke(missing)
 	s.process.kill()
 	s.process.dir = older
 	s.process.start(t)
 	s.revoke(60)
 	s.awaitIntact()
-	if noticed, rewritten := s.losses(); noticed < 3 || rewritten < 250 || rewritten > 420 {
-		t.Errorf("noticed %d times, %d records written back; 300 were missing", noticed, rewritten)
+	noticed, rewritten := s.losses()
+	if surplus := int(rewritten) - missing; noticed < 3 || surplus < -missing/6 || surplus > 120 {
+		t.Errorf("noticed %d times, %d records written back; %d were missing", noticed, rewritten, missing)
 	}
 }
 
@@ -381,7 +383,7 @@ func TestTenant(t *testing.T) {
 	end := sync.OnceFunc(func() { close(stop) })
 	defer end()
 	tenant.Go(func() {
-		left := 1000 // or the stream is full, which it can do, too
+		left := fixtures.Sample(250, 1000) // or the stream is full, which it can do, too
 		for ttl := false; ; ttl = !ttl {
 			heard.Range(func(_, v any) bool {
 				old := v.(nats.Msg)

@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	fixtures.RunInParallel(8)
-	fixtures.SetFlagDefault("rapid.checks", "12") // Each check creates a stream. .ci/nightly runs 100.
+	fixtures.SetFlagDefault("rapid.checks", fixtures.Sample("3", "12")) // Each creates a stream. .ci/nightly runs 100.
 	goleak.VerifyTestMain(m, natstest.Leftovers...)
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"rescind/internal/storage/durable"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
 
@@ -61,7 +62,7 @@ func TestSuite(t *testing.T) {
 			return &place{process: newProcess(test, storeDir(t))}
 		},
 		BucketWidth: BucketWidth,
-		Crashes:     5,
+		Crashes:     fixtures.Sample(2, 5),
 		Independent: true,
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"rescind"
 	"rescind/internal/protocol/freshness"
 	"rescind/internal/storage/sqldb"
+	"rescind/internal/testing/fixtures"
 )
 
 // The freeze begins in the middle of a read, whose result is therefore old.
@@ -158,7 +159,7 @@ func TestFreezeDuringACommitIsNoOutage(t *testing.T) {
 // before the latest long freeze. Every check must then see each logout that is older than FreshFor.
 func TestRandomFreezes(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(60) {
+	for seed := range fixtures.Sample[uint64](10, 60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				r := &freezeRun{world: w, random: rand.New(rand.NewPCG(seed, 2))}

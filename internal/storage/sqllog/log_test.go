@@ -17,6 +17,7 @@ import (
 	"rescind/internal/base/retry"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/durable"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqlmodel"
 	"rescind/internal/testing/storetest"
 )
@@ -460,7 +461,7 @@ func TestCommitWritesTheClustersRowBack(t *testing.T) {
 // One replica always runs. No committed record is lost, whatever happens to the others and to the database.
 func TestRandomFaults(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(20) {
+	for seed := range fixtures.Sample[uint64](4, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				random := rand.New(rand.NewPCG(seed, 1))

@@ -8,6 +8,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/testing/fixtures"
 )
 
 // load describes how busy a cluster is. Rate times latency is the number of records in transit, each of which looks
@@ -18,7 +19,8 @@ type load struct {
 	within    time.Duration // the time within which an anti-entropy pass must end
 }
 
-// loads returns the loads to try. Without -sim.large, each rate meets one latency.
+// loads returns the loads to try. Without -sim.large, each rate meets one latency. The quick sample has
+// only the lower rate.
 func loads() []load {
 	all := []load{
 		{1_000, 40 * time.Millisecond, 4 * time.Second},
@@ -29,7 +31,7 @@ func loads() []load {
 	if *large {
 		return all
 	}
-	return all[:2]
+	return all[:fixtures.Sample(1, 2)]
 }
 
 func (l load) String() string { return fmt.Sprintf("%d a second over %v", l.perSecond, l.latency) }

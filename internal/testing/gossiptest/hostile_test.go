@@ -141,7 +141,7 @@ var bodies = []gossip.Body{
 func TestEveryMessageIsDoneWith(t *testing.T) {
 	t.Parallel()
 	taken := map[string]int{}
-	for seed := range uint64(40) {
+	for seed := range fixtures.Sample[uint64](20, 40) {
 		rng, v := rand.New(rand.NewPCG(seed, 9)), newVictim()
 		for range 2000 {
 			body := reflect.New(reflect.TypeOf(bodies[rng.IntN(len(bodies))]).Elem())

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"rescind/gossip"
+	"rescind/internal/testing/fixtures"
 )
 
-var namedSeeds = flag.Uint64("sim.named", 15, "seeds of days with named members")
+var namedSeeds = flag.Uint64("sim.named", fixtures.Sample[uint64](4, 15), "seeds of days with named members")
 
 var namedFrom = flag.Uint64("sim.namedfrom", 0, "the first of them")
 

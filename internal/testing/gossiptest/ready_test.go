@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind/gossip"
+	"rescind/internal/testing/fixtures"
 )
 
 // joinTimeout is how long the nodes of TestReadyHoldsAll wait for a member.
@@ -24,7 +25,7 @@ func (s scenario) isReady(i int, since time.Duration) bool {
 func TestReadyHoldsAll(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []string{"paused", "started again", "killed"} {
-		for step := 1; step <= 8; step++ {
+		for step := 1; step <= 8; step += fixtures.Sample(3, 1) {
 			t.Run(fmt.Sprint(fault, " at step ", step), func(t *testing.T) {
 				t.Parallel()
 				s := newScenario(t, 3)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind/gossip"
+	"rescind/internal/testing/fixtures"
 )
 
 // staggered starts nodes one after the other, so that their heartbeats are out of step.
@@ -31,7 +32,7 @@ func (s scenario) copies() float64 {
 // Overload causes delay. If delay made members send more, the overload would reinforce itself.
 func TestDelayIsNotAmplified(t *testing.T) {
 	t.Parallel()
-	for _, latency := range []time.Duration{0, 20, 80, 120, 300, 1000} {
+	for _, latency := range fixtures.Sample([]time.Duration{300}, []time.Duration{0, 20, 80, 120, 300, 1000}) {
 		latency *= time.Millisecond
 		t.Run(latency.String(), func(t *testing.T) {
 			s := staggered(t, Options{Nodes: 10, Delay: latency / 10}, latency)
@@ -88,7 +89,7 @@ func TestDetoursLast(t *testing.T) {
 			c.cut(s)
 			s.run(4 * time.Second)
 			var most time.Duration
-			for range 300 {
+			for range fixtures.Sample(100, 300) {
 				s.run(50 * time.Millisecond)
 				for _, n := range s.nodes {
 					asOf, _ := n.core.Staleness(s.now)

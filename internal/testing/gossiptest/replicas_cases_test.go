@@ -9,6 +9,7 @@ import (
 
 	"rescind/gossip"
 	"rescind/internal/protocol/survey"
+	"rescind/internal/testing/fixtures"
 )
 
 // script is a day whose faults a test chooses. The fault record judges every answer.
@@ -91,7 +92,8 @@ func TestACleanStopAfterALossCostsNothing(t *testing.T) {
 }
 
 func TestAForgottenMemberMakesNoSecondMajority(t *testing.T) {
-	for early := 100 * time.Millisecond; early < 3*time.Second; early += 200 * time.Millisecond {
+	step := fixtures.Sample(time.Second, 200*time.Millisecond)
+	for early := 100 * time.Millisecond; early < 3*time.Second; early += step {
 		t.Run(fmt.Sprint(early), func(t *testing.T) {
 			s, r := newScript(t, 3)
 			s.record.lose(s.fleet, r[2:], 38*time.Second)
@@ -160,7 +162,8 @@ func TestAGoodbyeFromTheMajorityHelpsNoMinority(t *testing.T) {
 // Two of three seeds run, and each starts a list when the wait for the third is over.
 func TestAPartitionDuringAStartLeavesOneList(t *testing.T) {
 	t.Parallel()
-	for at := 14 * time.Second; at < 17*time.Second; at += 200 * time.Millisecond {
+	step := fixtures.Sample(time.Second, 200*time.Millisecond)
+	for at := 14 * time.Second; at < 17*time.Second; at += step {
 		s := script{newDay(0, 3), t}
 		s.fixedSeeds, s.seedList = true, []string{"r1", "r2", "unused"}
 		first, second := s.start(), s.start()

@@ -12,9 +12,10 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/protocol/survey"
+	"rescind/internal/testing/fixtures"
 )
 
-var platformSeeds = flag.Int("sim.platforms", 6, "the number of seeds for TestSimPlatforms")
+var platformSeeds = flag.Int("sim.platforms", fixtures.Sample(1, 6), "the number of seeds for TestSimPlatforms")
 
 const forGood = 24 * time.Hour
 

@@ -9,9 +9,10 @@ import (
 	"time"
 
 	"rescind/internal/protocol/survey"
+	"rescind/internal/testing/fixtures"
 )
 
-var faultSeeds = flag.Int("sim.faults", 30, "the number of seeds for TestSimFaultsInMemory")
+var faultSeeds = flag.Int("sim.faults", fixtures.Sample(5, 30), "the number of seeds for TestSimFaultsInMemory")
 
 // TestSimFaultsInMemory holds replicas with default settings to both rules of docs/library/guarantees.md.
 func TestSimFaultsInMemory(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind/gossip"
+	"rescind/internal/testing/fixtures"
 )
 
 // countByState returns how many replicas are ready, and how many know that there is no place for them.
@@ -24,7 +25,7 @@ func TestReplicasThatStartTogetherGetAPlaceOrARefusal(t *testing.T) {
 	t.Parallel()
 	const limit, all = 4, 8
 	for _, running := range []int{0, 2, 3, limit} {
-		for seed := uint64(0); seed < 12; seed += 2 {
+		for seed := uint64(0); seed < fixtures.Sample[uint64](2, 12); seed += 2 {
 			f := newFleet(seed)
 			f.loss = 0
 			f.maxMembers = limit

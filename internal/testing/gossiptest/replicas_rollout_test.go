@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind/internal/protocol/survey"
+	"rescind/internal/testing/fixtures"
 )
 
 // split starts five replicas, and cuts off the two oldest. Each side has its own NATS server.
@@ -40,6 +41,7 @@ func (s site) roll(replicas []*replica) {
 
 func TestReplicasChangeDuringAPartition(t *testing.T) {
 	t.Parallel()
+	setups := fixtures.Sample([]string{"gossip reject"}, []string{"gossip reject", "nats reject", "gossip"})
 	for name, change := range map[string]func(s site, minority, majority []*replica){
 		"the minority is replaced": func(s site, minority, _ []*replica) { s.roll(minority) },
 		"the majority is replaced": func(s site, _, majority []*replica) { s.roll(majority) },
@@ -50,7 +52,7 @@ func TestReplicasChangeDuringAPartition(t *testing.T) {
 			s.remove(majority[2])
 		},
 	} {
-		for _, options := range []string{"gossip reject", "nats reject", "gossip"} {
+		for _, options := range setups {
 			if name == "the majority shrinks" && options == "gossip" {
 				continue // Without reject, a minority believes DNS unless it sees a successor.
 			}

@@ -11,10 +11,11 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 var (
-	replicaSeeds     = flag.Int("sim.replicas", 6, "the number of seeds for TestSimReplicas")
+	replicaSeeds     = flag.Int("sim.replicas", fixtures.Sample(1, 6), "the number of seeds for TestSimReplicas")
 	firstReplicaSeed = flag.Int("sim.replicas.from", 0, "the first seed for TestSimReplicas")
 )
 
@@ -114,7 +115,7 @@ func TestLogoutsOutliveEveryEntryOfTheVector(t *testing.T) {
 // After a long partition, a logout whose replica is long gone must not wait for the periodic anti-entropy round.
 func TestLogoutsOutliveALongPartition(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(3) {
+	for seed := range fixtures.Sample[uint64](1, 3) {
 		f := newFleet(seed)
 		f.loss = 0
 		f.scaleTo(4, f.kill)

@@ -3,6 +3,8 @@ package gossiptest
 import (
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // These tests replay the counterexamples of package model on the real code, because random simulations rarely reach
@@ -25,7 +27,7 @@ func (s scenario) sever(i int, others ...int) {
 // step of the recovery. The new directory and the third member must not form a majority without the records.
 func TestRuleOfWitnesses(t *testing.T) {
 	t.Parallel()
-	for after := time.Duration(0); after < 30*tick; after += tick {
+	for after := time.Duration(0); after < 30*tick; after += fixtures.Sample(7*tick, tick) {
 		s := founded(t, 3)
 		s.sever(1, 0, 2)
 		s.writes(2, 500)

@@ -8,6 +8,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/protocol/recordfmt"
+	"rescind/internal/testing/fixtures"
 )
 
 // These scenarios run on a network without random faults. Random simulations rarely produce them.
@@ -245,24 +246,25 @@ func TestTransferLeavesADeadSource(t *testing.T) {
 // (W2), and no node requests snapshots repeatedly.
 func TestManyForgottenMembers(t *testing.T) {
 	t.Parallel()
-	s := newScenario(t, 40)
-	for i := range 38 {
+	gone := fixtures.Sample(31, 37) // A heartbeat may report 30 streams.
+	s := newScenario(t, gone+3)
+	for i := range gone + 1 {
 		s.writes(i, 1)
 	}
 	s.run(2 * time.Second)
-	for i := range 37 {
+	for i := range gone {
 		s.down(i)
 	}
 	s.run(10 * time.Second)
-	s.down(37)
-	s.up(37)
+	s.down(gone)
+	s.up(gone)
 	s.run(3 * time.Second)
 	asked := 0
 	for end := s.now + 3*time.Second; s.now < end; {
 		s.run(tick)
 		for _, queue := range s.queue {
 			for _, d := range queue {
-				if m, err := gossip.Decode(d.bytes); err == nil {
+				if m, err := gossip.DecodeBy(d.bytes, unseen); err == nil {
 					if _, ok := m.Body.(*gossip.StateRequest); ok {
 						asked++
 					}
@@ -273,12 +275,12 @@ func TestManyForgottenMembers(t *testing.T) {
 	if asked > 0 {
 		t.Errorf("the state is asked for %d times in a calm cluster", asked)
 	}
-	for i := 37; i < 40; i++ {
+	for i := gone; i < gone+3; i++ {
 		s.complete(i)
 		if told := len(s.nodes[i].core.Held()); told > 30 {
 			t.Errorf("n%d tells of %d streams", i, told)
 		}
-		if n := len(s.nodes[i].disk.watermarks); n < 37 {
+		if n := len(s.nodes[i].disk.watermarks); n < gone {
 			t.Errorf("n%d remembers only %d streams on its disk", i, n)
 		}
 	}

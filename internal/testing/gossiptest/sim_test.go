@@ -7,10 +7,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 var (
-	seeds = flag.Int("sim.seeds", 20, "how many seeds TestSim runs")
+	seeds = flag.Int("sim.seeds", fixtures.Sample(4, 20), "how many seeds TestSim runs")
 	first = flag.Uint64("sim.first", 1, "the first of them; a failing seed replays with -sim.first=N -sim.seeds=1")
 	large = flag.Bool("sim.large", false, "run the scenarios at full size, such as sets of a million records")
 )
@@ -63,7 +65,7 @@ func runSeeds(t *testing.T, run []uint64, day func(seed uint64) Options) {
 // which drops expired records asynchronously.
 func TestSeedsReplay(t *testing.T) {
 	t.Parallel()
-	days := uint64(8)
+	days := fixtures.Sample[uint64](2, 8)
 	if testing.Short() {
 		days = 1
 	}

@@ -26,11 +26,12 @@ import (
 	"time"
 
 	_ "rescind/internal/testing/cleanenv" // No variable of the shell changes a test.
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqlmodel"
 )
 
 var (
-	historyCount = flag.Int("histories", 40, "how many histories of releases to play")
+	historyCount = flag.Int("histories", fixtures.Sample(8, 40), "how many histories of releases to play")
 	firstHistory = flag.Int("histories.first", 1, "the seed of the first history")
 )
 

@@ -4,6 +4,8 @@ import (
 	"flag"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // maxStates is how many states a search may visit. A visited state takes 19 bytes, and a queued one about 300 more.
@@ -201,7 +203,7 @@ func TestStreamsHold(t *testing.T) {
 	t.Parallel()
 	sys, limit := &Streams{Crashes: 1}, *most
 	if !*full {
-		limit = 300_000
+		limit = fixtures.Sample(50_000, 300_000)
 	}
 	r := Explore(sys, limit)
 	if t.Log(r); r.Violated {

@@ -25,9 +25,10 @@ func (machine[S]) Canon(s S, each func(S) bool) { each(s) }
 
 func (m machine[S]) Next(s S, emit func(Step, S)) {
 	var step Step
+	var next S // All events share this variable, because it escapes to the heap.
 	m.events(s, func(_ string, _ int, possible bool, change func(*S)) {
 		if step.Kind++; possible {
-			next := s
+			next = s
 			change(&next)
 			emit(step, next)
 		}

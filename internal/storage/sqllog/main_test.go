@@ -1,0 +1,12 @@
+package sqllog
+
+import (
+	"testing"
+
+	"rescind/internal/testing/fixtures"
+)
+
+func TestMain(m *testing.M) {
+	fixtures.CollectLessGarbage()
+	m.Run()
+}
