@@ -110,6 +110,17 @@ func TestNATSAloneCarriesLogouts(t *testing.T) {
 	})
 }
 
+func TestNATSAloneCarriesBans(t *testing.T) {
+	t.Parallel()
+	d := sqltest.New(t, sqltest.Postgres)
+	p := withOnlyNATS.with(startNATS(t).variable())
+	at, other := p.start(t, d), p.start(t, d)
+	at.awaitGossip(t, 1)
+
+	replicas := pair{at: guarded{Guard: at.Guard, log: at.log}, other: guarded{Guard: other.Guard, log: other.log}}
+	testSuspendUntil(t, replicas)
+}
+
 // Each step replaces one of two replicas. Replicas without a common transport still share the database.
 func TestRolloutAddsAndRemovesNATS(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
