@@ -184,3 +184,22 @@ func TestIssuersInPlaceOfTheirFile(t *testing.T) {
 	t.Setenv("RESCIND_TOKENS_ISSUERS", `[{"issuer":"app","hs256-secret":"`+secretMark+`"}]`)
 	expectCommand(t, 2, "", "config check", "RESCIND_TOKENS_ISSUERS", "not the file's content", "!"+secretMark)
 }
+
+func TestTheAdminTokenAsAReasonIsRefused(t *testing.T) {
+	s := startAppSite(t, "")
+	file := filepath.Join(s.dir, "admin.token")
+	content, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	admin := strings.TrimSpace(string(content))
+
+	t.Setenv("RESCIND_ADMIN_TOKEN_FILE", file)
+	for _, command := range []string{"suspend 7", "reinstate 7", "revoke --scope sub --id 7"} {
+		line := command + " --reason see:" + admin
+		s.expect(1, "", line, "reason contains an admin token", "!"+admin)
+
+		database := " --database-file " + filepath.Join(s.dir, "unread")
+		expectCommand(t, 1, "", line+database, "--reason contains the admin token", "!"+admin)
+	}
+}

@@ -10,8 +10,7 @@ import (
 // MaxReason bounds a caller's reason, in bytes.
 const MaxReason = 512
 
-// CheckReason returns an error unless a caller's reason may become Target.Reason, which the audit log prints. Every
-// entrance that takes a reason calls it before it stores anything.
+// CheckReason returns an error unless a caller's reason may become Target.Reason, which the audit log prints.
 func CheckReason(reason string) error {
 	switch {
 	case misprint.HasToken(reason):

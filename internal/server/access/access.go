@@ -161,4 +161,4 @@ func (ru *Rules) SignIn(r *http.Request, secret string) (SignedIn, error) {
 }
 
 // Still reports whether a signed-in administrator's token is still valid under these rules.
-func (ru *Rules) Still(who SignedIn) bool { return slices.Contains(ru.admins.all(), who.admin) }
+func (ru *Rules) Still(who SignedIn) bool { return slices.Contains(ru.admins.all, who.admin) }

@@ -24,9 +24,12 @@ const minAdminToken = 16
 
 // admins authenticates administrators. The zero value admits nobody.
 type admins struct {
-	fixed []knownAdmin // from Config.AdminToken
-	named []knownAdmin // from Config.Admins
+	all   []knownAdmin // from Config.AdminToken and Config.Admins
 	scope string       // Config.AdminScope
+
+	// shortest and longest bound the lengths of the tokens that HasAdminToken finds inside a word. Both are 0 if there
+	// is no token.
+	shortest, longest int
 
 	certificates *certificates // nil if no certificate grants access
 
@@ -53,14 +56,18 @@ func newAdmins(cfg Config, old *admins) (admins, error) {
 		return admins{}, err
 	}
 	next := admins{
-		named: named, scope: cfg.AdminScope, certificates: certificates,
+		all: named, scope: cfg.AdminScope, certificates: certificates,
 		on: old.on || cfg.AdminToken != nil || len(named) > 0 || cfg.AdminScope != "" || certificates != nil,
 	}
 	if cfg.AdminToken != nil {
 		if err := checkAdminToken(cfg.AdminToken); err != nil {
 			return admins{}, err
 		}
-		next.fixed = []knownAdmin{{operator, sha256.Sum256(cfg.AdminToken)}}
+		next.all = slices.Insert(named, 0, knownAdmin{operator, sha256.Sum256(cfg.AdminToken)})
+		next.shortest, next.longest = len(cfg.AdminToken), len(cfg.AdminToken)
+	}
+	if len(named) > 0 { // A digest does not show the length of its token.
+		next.shortest, next.longest = minAdminToken, max(next.longest, maxEmbeddedToken)
 	}
 	return next, nil
 }
@@ -99,7 +106,7 @@ func knownAdmins(list []parties.Admin) ([]knownAdmin, error) {
 // the time reveals neither its length nor the place of the first difference.
 func (ad *admins) find(raw string) (found knownAdmin, ok bool) {
 	digest := sha256.Sum256([]byte(raw))
-	for _, known := range ad.all() {
+	for _, known := range ad.all {
 		if subtle.ConstantTimeCompare(digest[:], known.digest[:]) == 1 {
 			found, ok = known, true
 		}
@@ -107,16 +114,14 @@ func (ad *admins) find(raw string) (found knownAdmin, ok bool) {
 	return found, ok
 }
 
-func (ad *admins) all() []knownAdmin {
-	return slices.Concat(ad.fixed, ad.named)
-}
+// token68Chars are the characters of a bearer token, apart from the padding at its end.
+const token68Chars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+/"
 
 // isToken68 reports whether s has the syntax that RFC 6750 gives a bearer
 // token.
 func isToken68(s string) bool {
-	const chars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+/"
 	s = strings.TrimRight(s, "=")
-	return s != "" && strings.Trim(s, chars) == ""
+	return s != "" && strings.Trim(s, token68Chars) == ""
 }
 
 // AdminOnly returns a handler that calls next only for administrators who are within their rate limit. It accepts a

@@ -76,7 +76,7 @@ func (e *Endpoints) PostExplain(w http.ResponseWriter, r *http.Request) error {
 	case err != nil:
 		return err
 	case req.Sub.Set:
-		return e.explainSubject(w, req)
+		return e.explainSubject(w, r, req)
 	case req.Token.Value == "":
 		return &rescind.InvalidError{Field: "token", Problem: "is missing; give a token, or a user as sub"}
 	case req.Iss.Set:

@@ -57,6 +57,9 @@ func (e *Endpoints) PostForget(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	name := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, MemberPrefix), ForgetSuffix)
+	if err := e.CheckName(r, "name", name); err != nil {
+		return err
+	}
 	err := e.Member.Forget(r.Context(), name)
 	return e.audit(w, r, err, "member removed", "member not removed", "member", fmt.Sprintf("%.255s", name))
 }

@@ -63,7 +63,7 @@ func (e *Endpoints) serveDecision(
 	if err != nil {
 		return err
 	}
-	if err := logout.CheckReason(body.Reason.Value); err != nil {
+	if req.Reason, err = e.Reason(r, body.Reason.Value); err != nil {
 		return err
 	}
 	subject := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, SubjectPrefix), suffix)
@@ -75,7 +75,6 @@ func (e *Endpoints) serveDecision(
 	if err != nil {
 		return aboutSubject(err)
 	}
-	req.Reason = body.Reason.Value
 	req.ByName = true
 	return e.Serve(w, r, req, e.SenderOf(r, logout.Administrator), wait)
 }

@@ -78,6 +78,9 @@ type Config struct {
 	// often.
 	Admit func(r *http.Request, secret string) (Operator, error)
 
+	// HasAdminToken reports whether text contains an administrator's token. Only the forms of operators reach it.
+	HasAdminToken func(text string) bool
+
 	// Plan returns what a form would revoke, or an error if the form is invalid. It changes nothing.
 	Plan func(Form) (Plan, error)
 

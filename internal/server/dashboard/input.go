@@ -51,22 +51,37 @@ func field(r *http.Request, name string) string {
 }
 
 // repeatable returns a field that a page may show again. That is "" if the field has a token, which no page repeats.
-func repeatable(r *http.Request, name string) string {
-	if text := field(r, name); !misprint.HasToken(text) {
+func (d *Dashboard) repeatable(r *http.Request, name string) string {
+	if text := field(r, name); !misprint.HasToken(text) && !d.cfg.HasAdminToken(text) {
 		return text
 	}
 	return ""
 }
 
+// refuseAdminToken returns an error if one of the named fields contains an admin token.
+func (d *Dashboard) refuseAdminToken(r *http.Request, names ...string) error {
+	for _, name := range names {
+		if d.cfg.HasAdminToken(field(r, name)) {
+			return fmt.Errorf("%s contains an admin token, which must stay secret; enter it again without the token",
+				fieldNames[name])
+		}
+	}
+	return nil
+}
+
 // readForm returns what was typed into the revocation form, even if it is invalid, and what it means.
-func readForm(r *http.Request) (input, Form, error) {
+func (d *Dashboard) readForm(r *http.Request) (input, Form, error) {
 	if err := r.ParseForm(); err != nil {
 		return input{}, Form{}, errUnreadableForm
 	}
 	raw := userfile.Token(field(r, "token"))
 	in := input{
-		Choice: repeatable(r, "scope"), Issuer: repeatable(r, "iss"), ID: repeatable(r, "id"), Ack: repeatable(r, "ack"),
-		Reason: repeatable(r, "reason"), Until: repeatable(r, "until"), HadToken: raw != "",
+		Choice: d.repeatable(r, "scope"), Issuer: d.repeatable(r, "iss"), ID: d.repeatable(r, "id"),
+		Ack: d.repeatable(r, "ack"), Reason: d.repeatable(r, "reason"), Until: d.repeatable(r, "until"),
+		HadToken: raw != "",
+	}
+	if err := d.refuseAdminToken(r, "id", "iss", "reason", "until"); err != nil {
+		return in, Form{}, err
 	}
 	if misprint.HasToken(field(r, "id")) || misprint.HasToken(field(r, "iss")) {
 		in.HadToken = true

@@ -68,10 +68,11 @@ func newDashboard(t *testing.T, n Node, drained context.Context) *Dashboard {
 	t.Helper()
 	return New(Config{
 		Node: n, Version: "v0", Draining: func() bool { return false }, Drained: drained,
-		Admit:   func(*http.Request, string) (Operator, error) { return operator("o"), nil },
-		Revoke:  func(*http.Request, string, Plan) (Revoked, error) { return Revoked{}, rescind.ErrFull },
-		Explain: func(string) token.Explanation { return token.Explanation{} },
-		Logger:  slog.New(slog.DiscardHandler),
+		Admit:         func(*http.Request, string) (Operator, error) { return operator("o"), nil },
+		Revoke:        func(*http.Request, string, Plan) (Revoked, error) { return Revoked{}, rescind.ErrFull },
+		Explain:       func(string) token.Explanation { return token.Explanation{} },
+		HasAdminToken: func(string) bool { return false },
+		Logger:        slog.New(slog.DiscardHandler),
 	})
 }
 

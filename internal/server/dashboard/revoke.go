@@ -66,7 +66,7 @@ func (d *Dashboard) showForm(w http.ResponseWriter, o Operator, sub *submission)
 
 // review shows what the form would do, or why it is invalid.
 func (d *Dashboard) review(w http.ResponseWriter, r *http.Request, o Operator) {
-	in, f, err := readForm(r)
+	in, f, err := d.readForm(r)
 	sub := &submission{form: cmp.Or(field(r, "form"), rand.Text()), input: in, at: time.Now(), failure: err}
 	if sub.failure == nil {
 		sub.plan, err = d.cfg.Plan(f)

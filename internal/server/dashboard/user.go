@@ -48,9 +48,10 @@ func (d *Dashboard) userPage(w http.ResponseWriter, _ *http.Request, o Operator)
 
 func (d *Dashboard) lookUpUser(w http.ResponseWriter, r *http.Request, o Operator) {
 	unreadable := r.ParseForm()
-	view := d.userView(o, repeatable(r, "iss"), repeatable(r, "sub"))
-	var err error
+	view := d.userView(o, d.repeatable(r, "iss"), d.repeatable(r, "sub"))
+	err := d.refuseAdminToken(r, "sub", "iss")
 	switch {
+	case err != nil:
 	case unreadable != nil:
 		err = errUnreadableForm
 	case misprint.HasToken(field(r, "sub")), misprint.HasToken(field(r, "iss")):

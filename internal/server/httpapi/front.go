@@ -29,6 +29,7 @@ func (a *API) newDashboard() *dashboard.Dashboard {
 		Admit: a.admit, Explain: a.cfg.Verifier.Report().Explain, RevocationWarnings: a.revocationWarnings,
 		Misfit:         a.cfg.Verifier.NameKeeper().Problem,
 		ExplainRefresh: a.cfg.Verifier.ForRefresh().Explain,
+		HasAdminToken:  func(text string) bool { return a.settings.Load().access.HasAdminToken(text) },
 		IssuerNames: func() (names []string) {
 			for _, s := range a.cfg.Verifier.Report().Issuers() {
 				names = append(names, s.Issuer)

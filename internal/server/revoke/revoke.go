@@ -9,6 +9,7 @@
 package revoke
 
 import (
+	"cmp"
 	"net/http"
 
 	"rescind/internal/base/userfile"
@@ -29,6 +30,12 @@ type Revoker struct {
 func (v *Revoker) Serve(
 	w http.ResponseWriter, r *http.Request, what logout.Target, from logout.Sender, wait logout.Wait,
 ) error {
+	if what.ByName {
+		if err := cmp.Or(v.CheckName(r, "iss", what.Issuer), v.CheckName(r, "id", what.ID)); err != nil {
+			return err
+		}
+	}
+
 	out, err := v.Logout.Revoke(r.Context(), what, from, wait)
 	out.SetVersion(w)
 	switch {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/spf13/pflag"
@@ -59,6 +60,10 @@ func (f destinationFlags) apply(ctx context.Context, e Env, c change) error {
 
 func (f destinationFlags) post(ctx context.Context, e Env, c change) (response, error) {
 	if f.database.given() != "" {
+		if reason, _ := c.body["reason"].(string); f.node.isAdminTokenIn(reason) { // No node is there to refuse it.
+			return response{}, errors.New("--reason contains the admin token, which must stay secret; remove the token " +
+				"from it")
+		}
 		return f.database.post(ctx, e, c)
 	}
 	node, err := f.node.newClient()

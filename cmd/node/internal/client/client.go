@@ -125,6 +125,14 @@ func (f clientFlags) newClient() (*apiClient, error) {
 	return c, nil
 }
 
+// isAdminTokenIn reports whether text contains the token of --admin-token-file. It is for a command that can do without
+// that file, so it ignores a file that cannot be read.
+func (f clientFlags) isAdminTokenIn(text string) bool {
+	content, err := userfile.ReadText(*f.adminFile, MaxInput)
+	admin := userfile.Credential(string(content))
+	return err == nil && admin != "" && strings.Contains(text, admin)
+}
+
 // tls returns the CAs to trust and the client certificate to present.
 func (f clientFlags) tls() (*tls.Config, error) {
 	c := new(tls.Config)
