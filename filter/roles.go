@@ -61,8 +61,11 @@ func (s *Set) AssignRole(issuer string, role recordfmt.Role) {
 //
 // A suspension and a reinstatement each store a logout of the subject while the subject is suspended. That logout adds
 // nothing to the decision, so only the decision is reported.
+//
+// A reinstatement that has found no suspension changes nothing. If it meets a suspension later, a member stores a
+// recordfmt.Lift for it, and that record is reported.
 func (s *Set) IsReported(r rescind.Record) bool {
-	if s.roles.of(r) != recordfmt.Deed {
+	if s.roles.of(r) != recordfmt.Deed || recordfmt.DecisionOf(r).Kind == recordfmt.LiftUnknown {
 		return false
 	}
 	endsSubject := r.Digest.Scope() == rescind.ScopeSub && !recordfmt.IsDecision(r)

@@ -92,7 +92,8 @@ func (s *countedSite) shopToken(user, session string) string {
 	return raw
 }
 
-// act sends a request that must cause one event of that kind, and returns the scope of its receipt.
+// act sends a request that must cause one event of that kind, or none if kind is empty. It returns the scope of the
+// receipt.
 func (s *countedSite) act(n *site.Node, route, bearer, kind string) (scope string) {
 	s.T.Helper()
 	got := n.Send(route+"?ack=all&timeout=1m", bearer)
@@ -100,7 +101,9 @@ func (s *countedSite) act(n *site.Node, route, bearer, kind string) (scope strin
 	if err := json.Unmarshal([]byte(got.Body), &receipt); err != nil || got.Status > http.StatusCreated {
 		n.Failf("%s gets %d %s", route, got.Status, got.Body)
 	}
-	s.events = append(s.events, kind+" "+receipt.Digest)
+	if kind != "" {
+		s.events = append(s.events, kind+" "+receipt.Digest)
+	}
 
 	for _, other := range s.nodes { // The events then have one order at all nodes.
 		s.awaitVersion(other, receipt.Version)
@@ -141,10 +144,10 @@ func (s *countedSite) runUsers(prefix string) {
 	s.revoke(s.first, subjects+"eve/suspend", site.AdminToken, "suspended")
 	s.banned++
 
-	// A lifted ban remains as a logout of its user. Lifting no ban revokes nothing.
+	// A lifted ban remains as a logout of its user. Lifting no ban revokes nothing, and is no event.
 	s.revoke(s.second, subjects+"mallory/suspend", site.AdminToken, "suspended")
 	s.act(s.first, subjects+"mallory/reinstate", site.AdminToken, "reinstated")
-	s.act(s.second, subjects+"trent/reinstate", site.AdminToken, "reinstated")
+	s.act(s.second, subjects+"trent/reinstate", site.AdminToken, "")
 }
 
 // watchUsers is runUsers, and checks that 'rescind watch' and the dashboard list just its events at each node.

@@ -133,13 +133,14 @@ type receipt struct {
 	Revoked
 	At                      time.Time
 	Heading, Result, Caveat string
+	Events                  string    // whether the events list the request
 	KeptUntil               time.Time // zero for a suspension or a reinstatement
 }
 
 // receiptOf describes done. user is the standing afterwards.
 func receiptOf(p Plan, done Revoked, user standing, now time.Time) *receipt {
 	key := p.Revocation.Key
-	r := &receipt{Revoked: done, At: now, Caveat: caveatOf(p)}
+	r := &receipt{Revoked: done, At: now, Caveat: caveatOf(p), Events: eventsOf(p, done, user)}
 	if p.Action != "" {
 		r.Heading, r.Result = resultOfAction(p, done, user)
 		r.Warnings = slices.DeleteFunc(slices.Clone(done.Warnings), func(warning string) bool {
@@ -153,6 +154,17 @@ func receiptOf(p Plan, done Revoked, user standing, now time.Time) *receipt {
 		r.Heading = "Revocation stored"
 	}
 	return r
+}
+
+// eventsOf says whether a confirmed plan appears among the events. Only a change of the list is an event.
+func eventsOf(p Plan, done Revoked, user standing) string {
+	switch {
+	case p.Action == "" && user.isSuspended():
+		return "No event lists it, because the suspension already rejects these tokens."
+	case slices.Contains(done.Warnings, nodeapi.WasNotSuspended):
+		return "No event lists it, unless another node knows of a suspension."
+	}
+	return "So do the events, if it has changed anything."
 }
 
 func resultOfAction(p Plan, done Revoked, user standing) (heading, result string) {

@@ -111,10 +111,11 @@ func TestTheRevocationFormInEachStateOfAUser(t *testing.T) {
 			choice: "sub", endsToken: true,
 			free: says{
 				[]string{"will be logged out on every device", "does not affect later logins", mayBeTypo},
-				[]string{"with the user ID " + user, "does not affect later logins", mayBeTypo},
+				[]string{"with the user ID " + user, "does not affect later logins", mayBeTypo, "So do the events"},
 			},
 			banned: says{
-				[]string{"stays suspended until", "!later logins"}, []string{"stays suspended until", "!later logins"},
+				[]string{"stays suspended until", "!later logins"},
+				[]string{"stays suspended until", "!later logins", "No event lists it", "!So do the events"},
 			},
 		},
 		"a suspension": {
@@ -129,11 +130,11 @@ func TestTheRevocationFormInEachStateOfAUser(t *testing.T) {
 			choice: "reinstate",
 			free: says{
 				[]string{"This user is not suspended", "!will be lifted", "!log in again"},
-				[]string{"<h2>No suspension found</h2>", user + " of " + apitest.Issuer + " was not suspended"},
+				[]string{"<h2>No suspension found</h2>", user + " of " + apitest.Issuer + " was not suspended", "No event"},
 			},
 			banned: says{
 				[]string{"will be lifted", "must then log in again"},
-				[]string{"<h2>Reinstated</h2>", "is no longer suspended", "stay rejected"},
+				[]string{"<h2>Reinstated</h2>", "is no longer suspended", "stay rejected", "So do the events"},
 			},
 		},
 	} {
