@@ -20,13 +20,15 @@ const maxLoginBytes = 16 << 10
 type devAPI struct {
 	guard  *guard.Guard
 	issuer *issuer.Issuer
+
+	loggedIn func(accessToken string) // This function gets the token of each login.
 }
 
 // newDevAPI returns the application of node n. The caller closes its guard.
-func newDevAPI(n *cluster.Node, sessions *issuer.Issuer, log *slog.Logger) (devAPI, error) {
+func newDevAPI(n *cluster.Node, sessions *issuer.Issuer, loggedIn func(string), log *slog.Logger) (devAPI, error) {
 	cfg := guard.Config{Issuer: sessions.Trust(), Lifetime: n.MaxLifetime(), Logger: log}
 	g, err := guard.New(context.Background(), n, cfg)
-	return devAPI{guard: g, issuer: sessions}, err
+	return devAPI{guard: g, issuer: sessions, loggedIn: loggedIn}, err
 }
 
 // before serves the application's paths, and passes all others to next. A ServeMux must not see those, because it would
@@ -60,6 +62,7 @@ func (a devAPI) login(w http.ResponseWriter, r *http.Request) {
 		token.WriteError(w, err, "api")
 		return
 	}
+	a.loggedIn(pair.AccessToken)
 	writeLine(w, pair.AccessToken)
 }
 

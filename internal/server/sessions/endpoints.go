@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"sync/atomic"
 
 	"rescind"
 	"rescind/internal/server/forwardauth"
@@ -23,7 +24,8 @@ type Node interface {
 	token.Watcher
 }
 
-// Endpoints holds the handlers for one version of the settings. Its fields must not change once it is in use.
+// Endpoints holds the handlers for one version of the settings. Its exported fields must not change once it
+// is in use.
 type Endpoints struct {
 	*revoke.Revoker
 	OAuth  *oauth.Endpoints
@@ -39,6 +41,8 @@ type Endpoints struct {
 
 	Drained context.Context // ends when the node starts to shut down
 	Log     *slog.Logger
+
+	hasNotedLogin atomic.Bool // See noteLogin.
 }
 
 // handler is a handler that leaves the answer to an error to its caller.

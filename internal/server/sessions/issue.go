@@ -151,8 +151,19 @@ func (e *Endpoints) PostSession(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	e.noteLogin(req.Subject.Value, pair.AccessToken)
 	wire.Write(w, logout.Session.Status(!pair.Unconfirmed), newSession{pair, pair.SessionID})
 	return nil
+}
+
+// noteLogin shows a new token to the verifier, which learns only from tokens how the issuer names its users. Otherwise
+// a suspension before the token's first check would warn that subject may be no user. That costs a verification, so
+// noteLogin skips it once the verifier knows such subjects.
+func (e *Endpoints) noteLogin(subject, accessToken string) {
+	isFirst := !e.hasNotedLogin.Swap(true) // A verifier that has seen no token warns of no subject.
+	if isFirst || len(e.Verifier.Report().SubjectWarnings(e.Issuer.Name(), subject)) > 0 {
+		_, _ = e.Verify(accessToken) // The login stands, whatever the verifier says.
+	}
 }
 
 // oneTimeRequest is the body of POST /v1/one-time-tokens.
