@@ -15,9 +15,14 @@
     if (event.detail > 1 && event.target.closest("button")) event.preventDefault();
   });
 
-  // The playground has many forms, and each of them loads the page again.
+  // The playground has many forms, and each of them loads the page again. Text with a long word may be a token, which
+  // must not reach the browser's storage.
+  const mayBeToken = /[\w-]{20}/;
   for (const input of document.querySelectorAll("input[data-keep]")) {
     input.value = sessionStorage.getItem(input.id) ?? input.value;
-    addEventListener("pagehide", () => sessionStorage.setItem(input.id, input.value));
+    addEventListener("pagehide", () => {
+      if (mayBeToken.test(input.value)) sessionStorage.removeItem(input.id);
+      else sessionStorage.setItem(input.id, input.value);
+    });
   }
 }

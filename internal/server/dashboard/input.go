@@ -138,7 +138,8 @@ func parseUntil(text string, now time.Time) time.Time {
 	if d, err := duration.Parse(text); err == nil {
 		return now.Add(d).UTC()
 	}
-	for _, layout := range []string{untilLayout, "2006-01-02T15:04", time.DateTime, time.RFC3339} {
+	text = strings.TrimSuffix(strings.TrimSuffix(text, "."), " UTC") // A receipt's sentence ends like this.
+	for _, layout := range []string{untilLayout, "2006-01-02T15:04", time.DateTime, "2006-01-02T15:04:05", time.RFC3339} {
 		if t, err := time.Parse(layout, text); err == nil {
 			return t.UTC()
 		}

@@ -39,9 +39,14 @@ func (d *Dashboard) head(title, operator string) head {
 func (d *Dashboard) overview(w http.ResponseWriter, r *http.Request) {
 	o, ok := d.sessions.find(sessionOf(r), time.Now(), true)
 	if !ok {
-		d.signInPage(w, http.StatusOK, d.sessions.whyEnded(sessionOf(r)))
+		d.signInPage(w, r, http.StatusOK, d.sessions.whyEnded(sessionOf(r)))
 		return
 	}
+	if page := wantedPage(r); page != "/" { // The operator has signed in at another tab, and reloads this one.
+		http.Redirect(w, r, page, http.StatusSeeOther)
+		return
+	}
+
 	h := d.head("Overview", o.Name)
 	h.Live, h.Refresh = livePath, true
 	write(w, http.StatusOK, "overview.html", struct {
@@ -50,13 +55,13 @@ func (d *Dashboard) overview(w http.ResponseWriter, r *http.Request) {
 	}{h, d.look(time.Now())})
 }
 
-func (d *Dashboard) signInPage(w http.ResponseWriter, status int, failure string) {
+func (d *Dashboard) signInPage(w http.ResponseWriter, r *http.Request, status int, failure string) {
 	h := d.head("Sign in", "")
-	h.Address = "/"
+	h.Address = "/" + signInQuery(r)
 	write(w, status, "signin.html", struct {
 		head
-		Failure string
-	}{h, failure})
+		Failure, Action string
+	}{head: h, Failure: failure, Action: "/dashboard/sign-in" + signInQuery(r)})
 }
 
 // state is what the live part of the overview shows.

@@ -6,12 +6,14 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
 
 	"rescind"
+	"rescind/internal/base/misprint"
 	"rescind/internal/base/problem"
 	"rescind/internal/protocol/nodeapi"
 	"rescind/token"
@@ -36,16 +38,32 @@ const (
 		"the session for both."
 )
 
+// devAdminToken matches the form of the admin token that 'rescind dev' prints. Anybody may use the playground, so a
+// comparison with the token itself would confirm guesses.
+var devAdminToken = regexp.MustCompile(`[A-Z2-7]{26}`)
+
+// refusalOfNames says why a login cannot have these names, which every visitor of the page would see. It returns "" for
+// good names.
+func refusalOfNames(user, device string) (notice string) {
+	both := user + " " + device
+	isTooLong := max(utf8.RuneCountInString(user), utf8.RuneCountInString(device)) > maxTyped
+	switch {
+	case misprint.HasToken(both), devAdminToken.MatchString(both):
+		return "That looked like a token, so nobody was logged in. Enter a name, such as ada."
+	case user == "", isTooLong:
+		return "Enter a user and, optionally, a device, of at most 64 characters each."
+	}
+	return ""
+}
+
 // loginLocked opens a session in a browser.
 func (p *Playground) loginLocked(ctx context.Context, b *browser, r *http.Request) (reply, error) {
 	n := p.nodes[b.node]
-	b.user, b.device = field(r, "user"), field(r, "device")
-	if b.user == "" || utf8.RuneCountInString(b.user) > maxTyped || utf8.RuneCountInString(b.device) > maxTyped {
-		return reply{
-			place:  b.loginPlace(),
-			notice: "Enter a user and, optionally, a device, of at most 64 characters each.",
-		}, nil
+	user, device := field(r, "user"), field(r, "device")
+	if notice := refusalOfNames(user, device); notice != "" {
+		return reply{place: b.loginPlace(), notice: notice}, nil
 	}
+	b.user, b.device = user, device
 
 	// Each load of the page gives the form a new field "page", so only a double click repeats a form.
 	v := &visit{user: b.user, device: b.device, form: r.PostForm.Encode()}

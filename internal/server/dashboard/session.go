@@ -36,6 +36,7 @@ type session struct {
 	operator    Operator
 	begun, seen time.Time
 	submissions []*submission // the latest last
+	lookups     []lookup      // the latest last
 	why         string        // why the session has ended; "" while it lasts
 }
 
@@ -145,7 +146,7 @@ func exposed(r *http.Request) bool {
 // signIn takes the admin token and answers with a cookie.
 func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request) {
 	if exposed(r) {
-		d.signInPage(w, http.StatusForbidden,
+		d.signInPage(w, r, http.StatusForbidden,
 			"The token was sent over the network without TLS, so others could have read it. Replace that token. Use "+
 				"https, or reach this node on its loopback address, for example through ssh -L.")
 		return
@@ -159,10 +160,10 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request) {
 	case nil:
 	case ErrTooMany:
 		w.Header().Set("Retry-After", "5")
-		d.signInPage(w, http.StatusTooManyRequests, "Too many attempts. Wait a few seconds.")
+		d.signInPage(w, r, http.StatusTooManyRequests, "Too many attempts. Wait a few seconds.")
 		return
 	default:
-		d.signInPage(w, http.StatusForbidden, "That is not an admin token of this node.")
+		d.signInPage(w, r, http.StatusForbidden, "That is not an admin token of this node.")
 		return
 	}
 	d.cfg.Logger.InfoContext(r.Context(), "signed in to the dashboard", "caller", operator.Name)
@@ -170,7 +171,27 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request) {
 	c := cookie(r) // #nosec G124 -- cookie sets HttpOnly and SameSite, and also Secure except on loopback
 	c.Value = d.sessions.open(operator, time.Now())
 	http.SetCookie(w, c)
-	http.Redirect(w, r, "/", http.StatusSeeOther)
+	http.Redirect(w, r, wantedPage(r), http.StatusSeeOther)
+}
+
+// wantedPage returns the page to which a sign-in leads: the one that r asks for, or that its query names as next. It
+// returns only constants, so a link can neither lead an operator elsewhere, nor put its own text into an address.
+func wantedPage(r *http.Request) string {
+	asked := cmp.Or(r.URL.Query().Get("next"), r.URL.Path)
+	for _, page := range []string{"/dashboard/revoke", "/dashboard/check", "/dashboard/user"} {
+		if strings.HasPrefix(asked, page) {
+			return page
+		}
+	}
+	return "/"
+}
+
+// signInQuery returns the query that carries the wanted page of r through a sign-in. The overview needs none.
+func signInQuery(r *http.Request) string {
+	if page := wantedPage(r); page != "/" {
+		return "?next=" + page
+	}
+	return ""
 }
 
 func (d *Dashboard) signOut(w http.ResponseWriter, r *http.Request) {
@@ -192,9 +213,9 @@ func (d *Dashboard) signedIn(next page) http.HandlerFunc {
 		case ok:
 			next(w, r, o)
 		case r.Method == http.MethodGet && r.URL.Path != livePath:
-			http.Redirect(w, r, "/", http.StatusSeeOther)
+			http.Redirect(w, r, "/"+signInQuery(r), http.StatusSeeOther)
 		default:
-			d.signInPage(w, http.StatusForbidden, cmp.Or(d.sessions.whyEnded(sessionOf(r)), "Sign in first."))
+			d.signInPage(w, r, http.StatusForbidden, cmp.Or(d.sessions.whyEnded(sessionOf(r)), "Sign in first."))
 		}
 	}
 }

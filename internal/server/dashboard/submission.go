@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// keptSubmissions is how many submissions a session keeps for Back, Cancel and reloads.
+	// keptSubmissions is how many submissions a session keeps for Back, Cancel and reloads. It keeps as many lookups.
 	keptSubmissions = 16
 
 	planTimeout = 10 * time.Minute // from a summary to its confirmation
@@ -57,14 +57,17 @@ func (s *submission) settle(carryOut func() *outcome) *outcome {
 func (s *sessions) keep(id string, sub *submission) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	found := s.byID[sha256.Sum256([]byte(id))]
-	if found == nil {
-		return
+	if found := s.byID[sha256.Sum256([]byte(id))]; found != nil {
+		found.submissions = appendKept(found.submissions, sub)
 	}
-	if len(found.submissions) == keptSubmissions {
-		found.submissions = slices.Delete(found.submissions, 0, 1)
+}
+
+// appendKept appends latest to list, and drops the oldest element beyond keptSubmissions.
+func appendKept[T any](list []T, latest T) []T {
+	if len(list) == keptSubmissions {
+		list = slices.Delete(list, 0, 1)
 	}
-	found.submissions = append(found.submissions, sub)
+	return append(list, latest)
 }
 
 // latestOfForm returns the latest submission of a form in the session id, or nil.

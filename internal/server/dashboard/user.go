@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"crypto/rand"
 	"errors"
 	"net/http"
 	"time"
@@ -42,26 +43,42 @@ func (d *Dashboard) userView(o Operator, issuer, subject string) userView {
 	return view
 }
 
-func (d *Dashboard) userPage(w http.ResponseWriter, _ *http.Request, o Operator) {
+// userPage shows an empty form, or repeats the lookup in the query.
+func (d *Dashboard) userPage(w http.ResponseWriter, r *http.Request, o Operator) {
+	if l, isKept := d.sessions.findLookup(sessionOf(r), r.URL.Query().Get("lookup")); isKept {
+		d.showUser(w, o, l)
+		return
+	}
 	write(w, http.StatusOK, "user.html", d.userView(o, "", ""))
 }
 
 func (d *Dashboard) lookUpUser(w http.ResponseWriter, r *http.Request, o Operator) {
 	unreadable := r.ParseForm()
-	view := d.userView(o, d.repeatable(r, "iss"), d.repeatable(r, "sub"))
-	err := d.refuseAdminToken(r, "sub", "iss")
+	l := lookup{id: rand.Text(), issuer: d.repeatable(r, "iss"), subject: d.repeatable(r, "sub")}
+	l.failure = d.refuseAdminToken(r, "sub", "iss")
 	switch {
-	case err != nil:
+	case l.failure != nil:
 	case unreadable != nil:
-		err = errUnreadableForm
+		l.failure = errUnreadableForm
 	case misprint.HasToken(field(r, "sub")), misprint.HasToken(field(r, "iss")):
-		err = errors.New(`that is a token and not a user; paste it into "Check a token"`)
-	case view.Subject == "":
-		err = errors.New("enter a user")
+		l.failure = errors.New(`that is a token and not a user; paste it into "Check a token"`)
+	case l.subject == "":
+		l.failure = errors.New("enter a user")
 	case d.cfg.LookUp == nil:
-		err = errors.New("this node cannot look users up")
-	default:
-		view.Status, view.Warnings, err = d.cfg.LookUp(view.Issuers.Chosen, view.Subject)
+		l.failure = errors.New("this node cannot look users up")
+	}
+
+	d.sessions.keepLookup(sessionOf(r), l)
+	d.showUser(w, o, l)
+}
+
+// showUser shows the present status of the user of l.
+func (d *Dashboard) showUser(w http.ResponseWriter, o Operator, l lookup) {
+	view := d.userView(o, l.issuer, l.subject)
+	view.Address += "?lookup=" + l.id
+	err := l.failure
+	if err == nil {
+		view.Status, view.Warnings, err = d.cfg.LookUp(l.issuer, l.subject)
 	}
 	if err != nil {
 		view.Failure = inFormWords(err, view.Issuers.Chosen).Error()
