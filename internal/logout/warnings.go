@@ -30,6 +30,9 @@ type Warnings struct {
 	// OfSubject returns the warnings that hold for one subject of an issuer. nil means that there are none.
 	OfSubject func(issuer, subject string) []string
 
+	// OfSigningKey returns the warnings that hold for one key of an issuer. nil means that there are none.
+	OfSigningKey func(issuer, kid string) []string
+
 	count atomic.Uint64
 
 	mu     sync.Mutex // guards causes
@@ -58,6 +61,9 @@ func (w *Warnings) ofKey(key rescind.Key) []string {
 	}
 	if key.Scope == rescind.ScopeSub && w.OfSubject != nil {
 		warnings = append(warnings, w.OfSubject(key.Issuer, key.ID)...)
+	}
+	if key.Scope == rescind.ScopeKID && w.OfSigningKey != nil {
+		warnings = append(warnings, w.OfSigningKey(key.Issuer, key.ID)...)
 	}
 	return warnings
 }

@@ -258,6 +258,13 @@ var findings = map[string]advice{
 		do: "Give each refresh token a sid and a new iat, so that a session takes two to twelve records. Raise " +
 			"revocations.max and the memory limit on every node. The log shows which limit was reached.",
 	},
+	"signing-key-revoked": {
+		severity: Critical,
+		when:     "The key with which this node signs tokens is revoked. For the next key, the finding is a warning.",
+		meaning:  "While a revoked key is the one that signs, every login and refresh at this node gets 503.",
+		do: "Run 'rescind keys rotate --dir DIR --leaked KID', where DIR holds issuer.jwks, and copy that file to every " +
+			"issuing node. No restart is needed. With 'rescind dev', DIR is its --data; without that flag, restart it.",
+	},
 	"stale": {
 		severity: Critical,
 		when:     "This node may be several seconds behind.",

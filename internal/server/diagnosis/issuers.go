@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"rescind/internal/base/telemetry"
@@ -22,6 +23,14 @@ type Issuer struct {
 	SkippedReason string
 
 	Logouts, Events Messages // the issuer's logout tokens and security events
+
+	RevokedKeys []SigningKey // Only the node's own issuer has any.
+}
+
+// SigningKey is a key with which the node's own issuer signs.
+type SigningKey struct {
+	ID     string
+	IsNext bool // The key has not started signing yet.
 }
 
 // Messages summarises the recent outcomes of one kind of message from a provider.
@@ -46,6 +55,7 @@ const (
 func issuers(v View) (found []Problem) {
 	for _, i := range v.Issuers {
 		found = append(found, i.keys(v.Uptime)...)
+		found = append(found, i.revokedKeys()...)
 		found = append(found, i.dates()...)
 		found = append(found, i.messages("logouts", i.Logouts)...)
 		found = append(found, i.messages("security events", i.Events)...)
@@ -54,6 +64,20 @@ func issuers(v View) (found []Problem) {
 		slices.SortStableFunc(found, func(a, b Problem) int { return cmp.Compare(b.Severity, a.Severity) })
 		found = found[:maxOfIssuers]
 		found[maxOfIssuers-1].What += fmt.Sprintf(" There are %d more findings about issuers.", more)
+	}
+	return found
+}
+
+// revokedKeys reports the revoked keys that keep the node's own issuer from signing.
+func (i Issuer) revokedKeys() (found []Problem) {
+	for _, key := range i.RevokedKeys {
+		p := finding("signing-key-revoked").describe("This node's signing key %s is revoked.", key.ID)
+		if key.IsNext {
+			p = p.describe("This node's next signing key %s is revoked.", key.ID)
+			p.Severity = Warning
+		}
+		p.Do = strings.Replace(p.Do, "KID", key.ID, 1)
+		found = append(found, p)
 	}
 	return found
 }

@@ -20,6 +20,7 @@ func (a *API) issuers() (all []diagnosis.Issuer) {
 			Name: promtable.Label(s.Issuer), Misdated: s.Misdated,
 			Fetched: s.Keys.URL != "", Keys: s.Keys.Keys, KeysAge: s.Keys.Age,
 			KeysSkipped: s.Keys.Skipped, SkippedReason: s.Keys.Reason,
+			RevokedKeys: a.revokedKeys(s.Issuer),
 		}
 		for _, e := range entries {
 			switch {
