@@ -177,6 +177,29 @@ func testRepeatedReinstatementEndsNoLogin(t *testing.T) {
 	wantVerdict(t, n, login, rescind.Valid)
 }
 
+func TestAReinstatementIsAnEventOnlyIfItLiftsASuspension(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		n := alone(t, func(*Config) {})
+		events := n.Watch(t.Context())
+		arrive := suspensionInTransit(t, n, "banned")
+		reinstate(t, n, "never banned")
+		reinstate(t, n, "banned")
+		arrive()
+		awaitLastingLift(t, n, "banned")
+		n.Close()
+
+		var lifted []rescind.Digest
+		for e := range events {
+			if e.Kind == EventDecided && !e.Decision.Suspended {
+				lifted = append(lifted, e.Decision.Subject)
+			}
+		}
+		if len(lifted) != 1 || lifted[0] != subjectOf(n, "banned") {
+			t.Errorf("the events reinstate %v, want only %v", lifted, subjectOf(n, "banned"))
+		}
+	})
+}
+
 func TestReinstatementsLeaveCapacityForLogouts(t *testing.T) {
 	inVirtualTime(t, testReinstatementsLeaveCapacityForLogouts)
 }

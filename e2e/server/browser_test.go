@@ -275,12 +275,12 @@ func (b *browser) fits(width int) {
 	}
 }
 
-// picture asserts that the page fits a phone and a desktop. If somebody wants to look, it keeps
+// picture asserts that the page fits a small phone and a desktop. If somebody wants to look, it keeps
 // what is to be seen on both, in both themes.
 func (b *browser) picture(name string) {
 	b.t.Helper()
 	defer b.size(b.window, "light")
-	for _, width := range []int{375, 1280} {
+	for _, width := range []int{320, 1280} {
 		size := window{width: int64(width), height: 900}
 		b.size(size, "light")
 		b.fits(width)

@@ -204,6 +204,44 @@ func TestTheReceiptListsANodeThatIsCutOffInABrowser(t *testing.T) {
 	})
 }
 
+// With one of three members down, an operator sees which, and can still ban a user and look that user up.
+func TestOneNodeIsDownInABrowser(t *testing.T) {
+	c := startDashboardCluster(t)
+	b := newBrowser(t, "http://"+c.nodes[0].Addr())
+	b.signIn(site.AdminToken)
+	b.reads("#live-problems", "No current problems")
+	raw := c.mint("eve")
+
+	down := c.nodes[2]
+	down.Kill()
+	b.reads("#live-problems", "node3 has been unreachable")
+	b.reads("#health", "degraded")
+	b.reads("#live-tiles", "2 of 3")
+	b.reads("#live-members tbody tr:last-child", "node3\tunreachable")
+	b.picture("one-down")
+
+	b.open("/dashboard/revoke")
+	ask(b, chromedp.Click(chromedp.CSS("input[value=suspend]")))
+	b.fill("#id", "eve")
+	b.fill("#ack", "majority")
+	b.submit("main form button")
+	b.submit("button.danger")
+	b.shows("[role=status] h2", "Suspended")
+	b.reads("[role=status] table", "node2")
+	b.reads("[role=status]", "Not confirmed by then: node3.")
+	b.picture("one-down-receipt")
+	b.check("/dashboard/user", "#sub", "eve")
+	b.shows("[role=status] h2", "Suspended")
+
+	b.open("/")
+	c.Run(down)
+	b.reads("#live-problems", "No current problems")
+	b.reads("#live-events", "node3 is alive")
+	if got := check(t, down.Addr(), raw); got != http.StatusUnauthorized {
+		t.Errorf("after its return, node3 answers %d", got)
+	}
+}
+
 // TestDashboardWithoutJavaScript: everything is there, and works.
 func TestDashboardWithoutJavaScript(t *testing.T) {
 	c := startDashboardCluster(t)

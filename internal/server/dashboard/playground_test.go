@@ -264,6 +264,12 @@ func TestPlaygroundLogins(t *testing.T) {
 		u.revoke(rescind.ScopeClientID, "playground")
 		expectPage(t, u.read(u.logIn("1", "ada")), "client or issuer was revoked")
 	})
+	play(t, "a token is no name", func(t *testing.T, u player) {
+		for _, pasted := range []string{"eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiI3In0.c2ln", rand.Text()} {
+			expectPage(t, u.read(u.logIn("0", pasted)), "looked like a token", `value="ada"`, "!"+pasted)
+		}
+		expectPage(t, u.read("sessions-0"), "None.")
+	})
 	play(t, "a browser forgets its oldest session", func(t *testing.T, u player) {
 		oldest := u.logIn("0", "ada")
 		for range maxVisits {
