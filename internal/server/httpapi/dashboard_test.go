@@ -21,7 +21,7 @@ func TestDashboardNeedsASession(t *testing.T) {
 	r := apitest.New(t)
 	for _, path := range []string{"/dashboard/revoke", "/dashboard/check"} {
 		rec := r.Page("GET", path, "", nil)
-		if apitest.WantStatus(t, rec, http.StatusSeeOther); rec.Header().Get("Location") != "/" {
+		if apitest.WantStatus(t, rec, http.StatusSeeOther); rec.Header().Get("Location") != "/?next="+path {
 			t.Errorf("%s leads to %q", path, rec.Header().Get("Location"))
 		}
 		apitest.WantStatus(t, r.Page("POST", path, "rescind-8080=invented", url.Values{"token": {apitest.AccessToken(t)}}),
