@@ -22,7 +22,7 @@ func (g *Guard) Suspend(ctx context.Context, user string) error {
 // within a year, and else to a quarter of an hour.
 //
 // Afterwards the user must log in again, because the tokens that are dated up to the end stay refused. If iat has whole
-// seconds, so does the token of a login in the first second after the end.
+// seconds, a login in the first second after the end is refused too.
 func (g *Guard) SuspendUntil(ctx context.Context, user string, until time.Time) error {
 	if until.IsZero() { // The node would take it for a suspension without an end.
 		return &rescind.InvalidError{Field: "until", Problem: "is zero; for a ban without an end, call Suspend"}
@@ -38,8 +38,8 @@ func (g *Guard) Reinstate(ctx context.Context, user string) error {
 
 // decide suspends or reinstates a user.
 //
-// The node dates a decision after the latest one that it holds. A replica whose lease has expired may lack a confirmed
-// decision, and would lose to it if its own clock is behind. A check makes that replica read first.
+// The node dates a decision after the latest one that it holds. A replica whose lease has expired may lack the latest
+// decision, and could date this one before it. The call of Check makes such a replica catch up first.
 func (g *Guard) decide(ctx context.Context, user string, req logout.Target) error {
 	g.node.Check(rescind.Token{})
 	return g.revokeUser(ctx, user, req)

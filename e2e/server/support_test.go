@@ -122,7 +122,7 @@ func (d supportDesk) banAfterLogin() {
 
 func (d supportDesk) compareReceiptsWithEvents() {
 	d.carryOut("suspend", "trudy")
-	d.reads("[role=status] .note", "So do the events")
+	d.reads("[role=status] .note", "The events list it too")
 	banned := d.digestOfReceipt()
 
 	d.carryOut("sub", "trudy")
@@ -133,7 +133,7 @@ func (d supportDesk) compareReceiptsWithEvents() {
 	neverBanned := d.digestOfReceipt()
 
 	d.carryOut("reinstate", "trudy")
-	d.reads("[role=status] .note", "So do the events")
+	d.reads("[role=status] .note", "The events list it too")
 	d.open("/")
 	d.reads("#live-events", "reinstated\tsub, accepted here "+banned)
 	if events := d.text("#live-events"); strings.Count(events, banned) != 2 || strings.Contains(events, neverBanned) {

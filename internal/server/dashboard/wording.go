@@ -164,7 +164,7 @@ func eventsOf(p Plan, done Revoked, user standing) string {
 	case slices.Contains(done.Warnings, nodeapi.WasNotSuspended):
 		return "No event lists it, unless another node knows of a suspension."
 	}
-	return "So do the events, if it has changed anything."
+	return "The events list it too, if it has changed anything."
 }
 
 func resultOfAction(p Plan, done Revoked, user standing) (heading, result string) {

@@ -111,11 +111,11 @@ func TestTheRevocationFormInEachStateOfAUser(t *testing.T) {
 			choice: "sub", endsToken: true,
 			free: says{
 				[]string{"will be logged out on every device", "does not affect later logins", mayBeTypo},
-				[]string{"with the user ID " + user, "does not affect later logins", mayBeTypo, "So do the events"},
+				[]string{"with the user ID " + user, "does not affect later logins", mayBeTypo, "The events list it too"},
 			},
 			banned: says{
 				[]string{"stays suspended until", "!later logins"},
-				[]string{"stays suspended until", "!later logins", "No event lists it", "!So do the events"},
+				[]string{"stays suspended until", "!later logins", "No event lists it", "!The events list it too"},
 			},
 		},
 		"a suspension": {
@@ -134,7 +134,7 @@ func TestTheRevocationFormInEachStateOfAUser(t *testing.T) {
 			},
 			banned: says{
 				[]string{"will be lifted", "must then log in again"},
-				[]string{"<h2>Reinstated</h2>", "is no longer suspended", "stay rejected", "So do the events"},
+				[]string{"<h2>Reinstated</h2>", "is no longer suspended", "stay rejected", "The events list it too"},
 			},
 		},
 	} {

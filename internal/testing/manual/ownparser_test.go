@@ -4,7 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"database/sql"
-	"fmt"
+	"errors"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -31,23 +31,25 @@ type keyedShop struct {
 }
 
 func withKeyedShop(t *testing.T, test func(*keyedShop)) {
-	synctest.Test(t, func(t *testing.T) {
-		s := &keyedShop{
-			application: application{t: t, node: rescindtest.NewNode(time.Now)},
-			mux:         http.NewServeMux(),
-			keys:        map[string][]byte{"ada": []byte(rand.Text()), "bob": []byte(rand.Text())},
-		}
-		cfg := guard.Config{OwnParser: true, Lifetime: time.Hour, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
-		var err error
-		s.guard, err = guard.New(t.Context(), s.node, cfg)
-		s.succeed(err)
-		defer s.guard.Close()
+	synctest.Test(t, func(t *testing.T) { test(newKeyedShop(t)) })
+}
 
-		greet := func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "hello, ", r.Context().Value(userKey{})) }
-		s.auth = auth{guard: s.guard, keyOf: s.keyOf}
-		s.auth.mount(s.mux, greet, greet)
-		test(s)
-	})
+// newKeyedShop starts a replica with a list of its own.
+func newKeyedShop(t *testing.T) *keyedShop {
+	s := &keyedShop{
+		application: application{t: t, node: rescindtest.NewNode(time.Now)},
+		mux:         http.NewServeMux(),
+		keys:        map[string][]byte{"ada": []byte(rand.Text()), "bob": []byte(rand.Text())},
+	}
+	cfg := guard.Config{OwnParser: true, Lifetime: time.Hour, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	var err error
+	s.guard, err = guard.New(t.Context(), s.node, cfg)
+	s.succeed(err)
+	t.Cleanup(func() { s.guard.Close() })
+
+	s.auth = auth{guard: s.guard, keyOf: s.keyOf}
+	s.auth.mount(s.mux)
+	return s
 }
 
 func (s *keyedShop) keyOf(_ context.Context, user string) ([]byte, error) {
@@ -76,8 +78,8 @@ func (s *keyedShop) session(sid string) (access, refresh string) {
 	return s.sign(jwt.MapClaims{"sid": sid}), s.sign(jwt.MapClaims{"sid": sid, "token_type": refreshKind, "exp": inAnHour})
 }
 
-// expect requires a status of route, and a text in the answer.
-func (s *keyedShop) expect(route, raw string, status int, text string) {
+// expect requires a status of route, and a text in the answer. It returns the answer.
+func (s *keyedShop) expect(route, raw string, status int, text string) string {
 	s.t.Helper()
 	method, path, _ := strings.Cut(route, " ")
 	r := httptest.NewRequest(method, path, nil)
@@ -89,6 +91,7 @@ func (s *keyedShop) expect(route, raw string, status int, text string) {
 	if !strings.Contains(body, text) || strings.Contains(body, "Config") {
 		s.t.Errorf("%s answers %s, want %q and no setting", route, body, text)
 	}
+	return strings.TrimSpace(body)
 }
 
 func TestOwnParserEndsOneSession(t *testing.T) {
@@ -96,9 +99,12 @@ func TestOwnParserEndsOneSession(t *testing.T) {
 		access, refresh := s.session("phone")
 		other, otherRefresh := s.session("laptop")
 		s.expect("GET /me", access, 200, "hello, ada")
-		s.expect("POST /refresh", refresh, 200, "hello, ada")
+		time.Sleep(time.Second)
+		renewed := s.expect("POST /refresh", refresh, 200, "")
+		s.expect("GET /me", renewed, 200, "hello, ada")
 
 		s.expect("POST /logout", access, 204, "")
+		s.expect("GET /me", renewed, 401, `"reason":"revoked"`)
 		s.expect("GET /me", access, 401, `"reason":"revoked"`)
 		s.expect("POST /refresh", refresh, 401, `"reason":"revoked"`)
 		s.expect("GET /me", other, 200, "")
@@ -149,6 +155,9 @@ func TestOwnParserKeepsTokensThroughAnOutage(t *testing.T) {
 		s.failure = errOutage
 		s.expect("GET /me", access, 503, "")
 		s.expect("POST /logout", access, 503, "")
+		if _, err := s.auth.key(s.t.Context(), "ada"); !errors.Is(err, errOutage) {
+			t.Errorf("the log gets %q, want the cause of the outage", err)
+		}
 		s.failure = nil
 
 		s.node.SetTrouble(rescindtest.Trouble{NotReady: true})
@@ -178,18 +187,21 @@ func TestOwnParserLocksOutAThiefWhoRefreshesLate(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withKeyedShop(t, func(s *keyedShop) {
-				loggedIn := time.Now().Unix()
-				stolen, _ := s.session("stolen")
+				stolen, stolenRefresh := s.session("stolen")
+				undated := s.sign(jwt.MapClaims{"sid": "undated", "token_type": refreshKind, "auth_time": nil})
 				s.expect("GET /me", stolen, 200, "")
 				s.succeed(act(s.guard, s.t.Context(), "ada"))
 				next, _ := s.session("next")
 				time.Sleep(5 * time.Second)
 
-				late := jwt.MapClaims{"sid": "stolen", "auth_time": loggedIn}
+				lagging := newKeyedShop(s.t)
+				lagging.keys = s.keys
 				s.expect("GET /me", stolen, 401, "")
-				s.expect("GET /me", s.sign(late), 401, "")
-				late["token_type"] = refreshKind
-				s.expect("POST /refresh", s.sign(late), 401, "")
+				for _, refresh := range []string{stolenRefresh, undated} {
+					late := lagging.expect("POST /refresh", refresh, 200, "")
+					s.expect("GET /me", late, 401, `"reason":"revoked"`)
+					s.expect("POST /refresh", refresh, 401, `"reason":"revoked"`)
+				}
 				s.expect("GET /me", next, 200, "")
 			})
 		})

@@ -1,11 +1,14 @@
 package manual_test
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -19,8 +22,9 @@ import (
 const accessKind, refreshKind = 1, 2
 
 type appClaims struct {
-	Kind    int    `json:"token_type"`
-	Session string `json:"sid"`
+	Kind     int    `json:"token_type"`
+	Session  string `json:"sid"`
+	AuthTime int64  `json:"auth_time"`
 	jwt.RegisteredClaims
 }
 
@@ -31,47 +35,49 @@ type auth struct {
 
 // verify is your parser. It leaves exp to the guard, so that an idle user can log out.
 // If your tokens have iss, aud or nbf, check them here.
-func (a auth) verify(r *http.Request) (_ guard.Claims, kind int, _ error) {
+func (a auth) verify(r *http.Request) (own appClaims, _ guard.Claims, _ error) {
 	raw, err := token.Bearer(r)
 	if err != nil {
-		return guard.Claims{}, 0, err
+		return own, guard.Claims{}, err
 	}
 
-	var claims appClaims
-	findKey := func(*jwt.Token) (any, error) {
-		key, err := a.keyOf(r.Context(), claims.Subject)
-		if err != nil && !errors.Is(err, sql.ErrNoRows) {
-			return nil, token.ErrNotReady // An outage must not give 401, which tells the client that it is logged out.
-		}
-		return key, err
-	}
+	findKey := func(*jwt.Token) (any, error) { return a.key(r.Context(), own.Subject) }
 	parser := jwt.NewParser(jwt.WithValidMethods([]string{"HS256"}), jwt.WithoutClaimsValidation())
-	_, err = parser.ParseWithClaims(raw, &claims, findKey)
+	_, err = parser.ParseWithClaims(raw, &own, findKey)
 	switch {
 	case errors.Is(err, token.ErrNotReady):
-		return guard.Claims{}, 0, err
+		return own, guard.Claims{}, err
 	case err != nil:
-		return guard.Claims{}, 0, token.ErrSignature
-	case claims.IssuedAt == nil || claims.ExpiresAt == nil:
-		return guard.Claims{}, 0, token.ErrClaims
+		return own, guard.Claims{}, token.ErrSignature
+	case own.IssuedAt == nil || own.ExpiresAt == nil:
+		return own, guard.Claims{}, token.ErrClaims
 	}
 
-	return guard.Claims{
+	// The guard reads auth_time from a standard JWT. For another format, pass the login's time as IssuedAt, and let
+	// Config.Lifetime cover the whole session.
+	return own, guard.Claims{
 		Raw:       raw,
-		User:      claims.Subject, // This must be the stored ID, or bans miss the token.
-		Session:   claims.Session,
-		IssuedAt:  claims.IssuedAt.Time, // Unless Raw is a standard JWT with auth_time, pass the login's time.
-		ExpiresAt: claims.ExpiresAt.Time,
-	}, claims.Kind, nil
+		User:      own.Subject, // This must be the stored ID, or bans miss the token.
+		Session:   own.Session,
+		IssuedAt:  own.IssuedAt.Time,
+		ExpiresAt: own.ExpiresAt.Time,
+	}, nil
 }
 
-type userKey struct{}
+// key turns an outage into 503, because 401 would tell the client that it is logged out.
+func (a auth) key(ctx context.Context, user string) ([]byte, error) {
+	key, err := a.keyOf(ctx, user)
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return nil, errors.Join(token.ErrNotReady, err)
+	}
+	return key, err
+}
 
-// protect is the middleware. A handler gets its user with r.Context().Value(userKey{}).
-func (a auth) protect(want int, next http.HandlerFunc) http.HandlerFunc {
+// protect is the middleware. It passes the token's claims to the handler.
+func (a auth) protect(kind int, next func(http.ResponseWriter, *http.Request, appClaims)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		claims, kind, err := a.verify(r)
-		if err == nil && kind != want {
+		own, claims, err := a.verify(r)
+		if err == nil && own.Kind != kind {
 			err = token.ErrType
 		}
 		if err == nil {
@@ -81,13 +87,31 @@ func (a auth) protect(want int, next http.HandlerFunc) http.HandlerFunc {
 			refuse(w, err)
 			return
 		}
-		next(w, r.WithContext(context.WithValue(r.Context(), userKey{}, claims.User)))
+		next(w, r, own)
 	}
+}
+
+// refresh answers with a new access token. That token keeps sid and auth_time, so that the session's logout and
+// LogoutUser end it, even if this replica has not heard of them yet.
+func (a auth) refresh(w http.ResponseWriter, r *http.Request, own appClaims) {
+	key, err := a.key(r.Context(), own.Subject)
+	if err != nil {
+		refuse(w, err)
+		return
+	}
+
+	now := time.Now()
+	own.Kind = accessKind
+	own.AuthTime = cmp.Or(own.AuthTime, own.IssuedAt.Unix())
+	own.IssuedAt = jwt.NewNumericDate(now)
+	own.ExpiresAt = jwt.NewNumericDate(now.Add(10 * time.Minute))
+	signed, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, own).SignedString(key)
+	fmt.Fprintln(w, signed)
 }
 
 // logOut ends the session of either kind of token, even if the token has expired or was logged out before.
 func (a auth) logOut(w http.ResponseWriter, r *http.Request) {
-	claims, _, err := a.verify(r)
+	_, claims, err := a.verify(r)
 	if err == nil {
 		err = a.guard.LogoutClaims(r.Context(), claims)
 	}
@@ -103,9 +127,10 @@ func refuse(w http.ResponseWriter, err error) {
 	token.WriteError(w, err, "api")
 }
 
-// refresh must copy sid and auth_time into the new tokens.
-func (a auth) mount(mux *http.ServeMux, me, refresh http.HandlerFunc) {
-	mux.HandleFunc("GET /me", a.protect(accessKind, me))
-	mux.HandleFunc("POST /refresh", a.protect(refreshKind, refresh))
+func (a auth) mount(mux *http.ServeMux) {
+	mux.HandleFunc("GET /me", a.protect(accessKind, func(w http.ResponseWriter, _ *http.Request, own appClaims) {
+		fmt.Fprintln(w, "hello,", own.Subject)
+	}))
+	mux.HandleFunc("POST /refresh", a.protect(refreshKind, a.refresh))
 	mux.HandleFunc("POST /logout", a.logOut) // Behind protect, an idle user could not log out.
 }
