@@ -27,8 +27,8 @@ func TestBackOffice(t *testing.T) {
 			t.Parallel()
 			o := newOffice(t, kind)
 			for _, step := range []func(){
-				o.refuseBadRequests, o.banListExplainAndLift, o.overtakeCalls, o.raceFreely,
-				o.crashBeforeTheCall, o.crashAfterALateLift, o.loseTheList,
+				o.refuseBadRequests, o.banListExplainAndLift, o.importAndKeepOtherBans, o.overtakeCalls,
+				o.raceFreely, o.crashBeforeTheCall, o.crashAfterALateLift, o.loseTheList,
 			} {
 				o.fill(3)
 				step()
@@ -46,7 +46,10 @@ func (o *office) refuseBadRequests() {
 	}
 	r.send(ban("ada"), staff, "Sec-Fetch-Site: cross-site\r\n").expect(http.StatusForbidden)
 
-	for _, route := range []string{"POST /bans/ada", banFor("ada", -time.Hour), ban("ada") + "&until=tomorrow"} {
+	for _, route := range []string{
+		"POST /bans/ada", "POST /bans/ada?reason=+", "POST /bans/ada?reason=caf%E9", banFor("ada", -time.Hour),
+		ban("ada") + "&until=tomorrow", banFor("ada", time.Hour) + ";",
+	} {
 		r.call(route, staff, http.StatusBadRequest)
 	}
 	r.call(ban("nobody"), staff, http.StatusNotFound)
@@ -78,6 +81,23 @@ func (o *office) banListExplainAndLift() {
 	a.asStaff(ban("brief"))
 	o.insert("brief", time.Now().Unix()+3) // This shortens the ban, which has run out when loseTheList needs it.
 	a.asStaff("POST /restore")
+}
+
+// importAndKeepOtherBans runs the page's import, while the table has an old lift and lacks the ban that followed it.
+func (o *office) importAndKeepOtherBans() {
+	r := o.replicas[0]
+	imported, innocent := r.newToken("imported"), r.newToken("innocent")
+	r.asStaff(ban("again"))
+	o.sql("UPDATE bans SET ends_at = 0, created_at = 0 WHERE user_id = 'again'")
+
+	o.sql(`CREATE TABLE users (id varchar(255), is_banned boolean);
+		INSERT INTO users VALUES ('imported', true), ('innocent', false);` + find(o.t, bansPage, importSQL))
+	r.asStaff("POST /restore")
+	o.expect(http.StatusUnauthorized, imported)
+	o.expect(http.StatusOK, innocent)
+	o.expectNoLogin("again")
+
+	r.asStaff(lift("again"))
 }
 
 // overtakeCalls lets the call for an older row reach Rescind after the call for a newer one.

@@ -26,7 +26,10 @@ const (
 	noEnd    = 253402300799
 )
 
-var firstSQL = regexp.MustCompile("(?s)```sql\n(.*?)```")
+var (
+	firstSQL  = regexp.MustCompile("(?s)```sql\n(.*?)```")
+	importSQL = regexp.MustCompile("(?s)```sql\n(INSERT .*?)```")
+)
 
 // office is a fleet of testdata/backoffice.
 type office struct {
@@ -87,11 +90,11 @@ func (o *office) sql(statements string) string {
 	return rows
 }
 
-// insert adds a row as an import does.
+// insert adds a row, and makes no call.
 func (o *office) insert(user string, endsAt int64) {
 	o.t.Helper()
 	o.sql(fmt.Sprintf(`INSERT INTO bans (user_id, ends_at, created_at, actor, reason)
-		VALUES ('%s', %d, 0, 'import', '')`, user, endsAt))
+		VALUES ('%s', %d, %d, 'import', '')`, user, endsAt, time.Now().Unix()))
 }
 
 func (o *office) dropTablesOfRescind() {
