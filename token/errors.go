@@ -86,8 +86,18 @@ var (
 	errStale    = problem.RefusedStale
 )
 
+// These are the refusals of a node that is in touch, but misses the limit of Freshness.MaxStaleness.
+var (
+	errStaleForRoute = refuse(ErrStale, "revocation",
+		"this node may lag by more than the route's MaxStaleness; relax that limit, or repair the node's connections")
+	errStaleForRequest = refuse(ErrStale, "revocation", "this node may lag by more than the request allows")
+)
+
 // errKeysPending is the error for an unknown key while the issuer's keys are being fetched. The token may be valid.
 var errKeysPending = fmt.Errorf("%w: %w", ErrNotReady, ErrUnknownKey)
+
+// errKeysUnreachable is errKeysPending for an issuer whose latest fetch failed.
+var errKeysUnreachable = fmt.Errorf("%w", errKeysPending)
 
 // Error reports which check rejected a token. It never contains the token or the value of a claim, so it is safe to
 // log. Do not show its text to a client, because the text advises the developer, and may name your settings. The same

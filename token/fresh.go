@@ -40,7 +40,8 @@ type Freshness struct {
 	// checks are waiting.
 	Version string
 
-	bad error // set if Tighten could not parse a header
+	bad              error // set if Tighten could not parse a header
+	isLimitOfRequest bool  // MaxStaleness comes from a header
 }
 
 // FreshnessOf returns the freshness that a request's headers ask for.
@@ -78,10 +79,9 @@ func (f Freshness) within(values []string) Freshness {
 		f.bad = &rescind.InvalidError{
 			Field: MaxStalenessHeader, Problem: "must be one duration such as 500ms, or a number of seconds, above 0",
 		}
-	case f.MaxStaleness == 0:
+	case f.MaxStaleness == 0 || max < f.MaxStaleness:
 		f.MaxStaleness = max
-	default:
-		f.MaxStaleness = min(f.MaxStaleness, max)
+		f.isLimitOfRequest = true
 	}
 	return f
 }
@@ -101,6 +101,7 @@ func (v *Verifier) VerifyFresh(ctx context.Context, raw string, f Freshness) (*V
 
 func (v *Verifier) verifyFresh(ctx context.Context, raw string, f Freshness, r verifyOptions) (*Verified, error) {
 	r.acceptStale, r.maxStaleness = f.AcceptStale, f.MaxStaleness
+	r.isLimitOfRequest = f.isLimitOfRequest
 	r.forRoute = !r.anyHolder // Introspection has no route.
 	verified, err := v.verify(raw, r)
 	if err != nil || f.Version == "" && f.bad == nil {

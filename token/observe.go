@@ -24,7 +24,7 @@ const (
 	ResultStale            // 503: too stale for the node's policy or the request's limit
 	ResultBehind           // 503: the requested version has not arrived
 	ResultMalformed        // 400: a Rescind header or a request parameter is malformed
-	ResultUnknown          // 503: the node is not ready, or the keys are not loaded
+	ResultUnknown          // 503: the node is not ready, or lacks a key or a claim; 500: any other error
 	ResultAnonymous        // 200: no token, on a route where it is optional
 	ResultPredated         // 401: older than the revocation list
 	numResults
@@ -38,8 +38,8 @@ var resultNames = [numResults]string{
 // String returns the label of the result in metrics.
 func (r Result) String() string { return resultNames[r] }
 
-// isUnavailable reports whether the result's status code is 503.
-func (r Result) isUnavailable() bool {
+// isUndecided reports whether the result leaves open if the token is valid.
+func (r Result) isUndecided() bool {
 	return r == ResultStale || r == ResultBehind || r == ResultUnknown
 }
 
@@ -100,7 +100,7 @@ func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error))
 		verified.signed.Get().noteAccepted()
 	}
 	v.results[result].Add(1)
-	if result.isUnavailable() {
+	if result.isUndecided() {
 		v.noteRefusal(err)
 	}
 	if end != nil {
@@ -111,8 +111,8 @@ func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error))
 
 // observeIfUnavailable is Observe for an entrance that counts only the checks that get 503.
 func (v *Verifier) observeIfUnavailable(err error) {
-	if result := ResultOf(err); result.isUnavailable() {
-		v.results[result].Add(1)
+	if Status(err) == http.StatusServiceUnavailable {
+		v.results[ResultOf(err)].Add(1)
 		v.noteRefusal(err)
 	}
 }
@@ -121,11 +121,15 @@ func (v *Verifier) observeIfUnavailable(err error) {
 type CheckStats struct {
 	Results map[Result]uint64 // has an entry for every Result
 	Times   rescind.Histogram // durations, sampled from one check in 1,024
+
+	// Unavailable counts the checks that got 503 for a cause that no client can bring about.
+	Unavailable uint64
 }
 
 // CheckStats returns the counts so far. Safe for concurrent use.
 func (rep Reporter) CheckStats() CheckStats {
 	s := CheckStats{Results: make(map[Result]uint64), Times: rep.v.times.Snapshot()}
+	s.Unavailable = rep.v.unavailable.Load()
 	for r := range numResults {
 		s.Results[r] = rep.v.results[r].Load()
 	}

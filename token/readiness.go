@@ -4,11 +4,13 @@ package token
 
 import (
 	"errors"
+	"net/http"
 	"sync"
 	"time"
 
 	"rescind"
 	"rescind/internal/tokens/readiness"
+	"rescind/token/internal/statuslists"
 )
 
 // refusalKeptFor is how long Readiness reports a check that got 503.
@@ -23,7 +25,7 @@ func (v *Verifier) Readiness() readiness.State {
 		if refused.Advice != "" {
 			state.Refusal += "; " + refused.Advice
 		}
-		state.WasStale = errors.Is(refused, ErrStale)
+		state.WasStale = refused == errStale
 	}
 	return state
 }
@@ -42,31 +44,53 @@ func (v *Verifier) lacksAllKeys() bool {
 	return lacks
 }
 
-// lastRefusal holds the latest check that got 503. Its zero value holds none.
-type lastRefusal struct {
-	mu  sync.Mutex // mu guards the fields below. A check never waits for it.
-	err error
-	at  time.Time
-
-	// failedFetches is the number of failed fetches of keys at the first refusal of the present series. A series ends
-	// with a pause of refusalKeptFor.
-	failedFetches uint64
+// needsOperator reports whether refused is a 503 that no client can cause while the node and its issuers are healthy.
+// The status and the alert both go by it. A cause that is not listed here needs the operator.
+func needsOperator(refused *Error) bool {
+	switch {
+	case Status(refused) != http.StatusServiceUnavailable:
+		return false
+	case refused == errStaleForRequest, errors.Is(refused, rescind.ErrBehind), errors.Is(refused, rescind.ErrBusy):
+		return false
+	case errors.Is(refused, ErrUnknownKey): // Any client can name an unknown key, but none can make a fetch fail.
+		return errors.Is(refused, errKeysUnreachable)
+	case errors.Is(refused, ErrStatus): // The first token that refers to a list gets 503 too.
+		return errors.Is(refused, statuslists.ErrUnreachable) || errors.Is(refused, statuslists.ErrTooMany)
+	}
+	return true
 }
 
-// noteRefusal remembers that a check got 503. If another check is doing the same, that check's cause is as good.
+// meansNodeIsNotReady reports whether the node's own status shows the cause of refused for as long as it lasts.
+func meansNodeIsNotReady(refused *Error) bool {
+	return refused == errClock || refused.Check == "revocation" && errors.Is(refused, ErrNotReady)
+}
+
+// lastRefusal holds the latest refusal that Readiness may report. Its zero value holds none.
+type lastRefusal struct {
+	mu  sync.Mutex // mu guards the fields below. A check never waits for it.
+	err *Error
+	at  time.Time
+}
+
+// noteRefusal counts and remembers a check's error if it needs the operator.
 func (v *Verifier) noteRefusal(err error) {
+	// A check fails with another type of error if its client goes away while it waits.
+	refused, isRefusal := errors.AsType[*Error](err)
+	if !isRefusal || !needsOperator(refused) {
+		return
+	}
+	v.unavailable.Add(1)
+	if meansNodeIsNotReady(refused) {
+		return
+	}
+
 	last := &v.lastRefusal
-	if !last.mu.TryLock() {
+	if !last.mu.TryLock() { // The cause of the check that holds the lock is as good.
 		return
 	}
 	defer last.mu.Unlock()
-
-	now := v.config.Now()
-	if last.err == nil || now.Sub(last.at) > refusalKeptFor {
-		last.failedFetches = v.failedFetches(rescind.Ever)
-	}
-	last.err = err
-	last.at = now
+	last.err = refused
+	last.at = v.config.Now()
 }
 
 // forgetRefusal is for a change of the issuers' settings, which may have removed the cause.
@@ -76,43 +100,31 @@ func (v *Verifier) forgetRefusal() {
 	v.lastRefusal.err = nil
 }
 
-// recentRefusal returns the latest refusal, or nil if its cause is over or the node's own status shows that cause. A
-// cause that is not listed here counts as lasting.
+// recentRefusal returns the latest refusal that needs the operator. It returns nil if the cause is over, or if the
+// node's status already reports it.
 func (v *Verifier) recentRefusal() *Error {
 	last := &v.lastRefusal
 	last.mu.Lock()
 	defer last.mu.Unlock()
 
-	// A check fails with another type of error if its client goes away while it waits.
-	refused, isRefusal := errors.AsType[*Error](last.err)
-	if !isRefusal || v.config.Now().Sub(last.at) > refusalKeptFor {
-		return nil
-	}
-
-	mayLast := true
 	switch {
-	case errors.Is(refused, ErrStale): // The caller knows the node's status.
-	case refused.Check == "revocation", errors.Is(refused, errClock): // The node was not ready, or lacked a version.
-		mayLast = false
-	case errors.Is(refused, ErrUnknownKey): // Any client can name an unknown key, but none can make a fetch fail.
-		mayLast = v.failedFetches(rescind.MillisOf(last.at)) > last.failedFetches
-	case errors.Is(refused, ErrStatus):
-		mayLast = v.lacksStatusList()
-	}
-	if !mayLast {
+	case last.err == nil, v.config.Now().Sub(last.at) > refusalKeptFor:
+		return nil
+	case errors.Is(last.err, ErrUnknownKey) && !v.hasUnreachableIssuer():
+		return nil
+	case errors.Is(last.err, statuslists.ErrUnreachable) && !v.lacksStatusList():
 		return nil
 	}
-	return refused
+	return last.err
 }
 
-// failedFetches counts the failed fetches of those issuers whose keys have not been fetched since the given time.
-func (v *Verifier) failedFetches(since rescind.Millis) (count uint64) {
+func (v *Verifier) hasUnreachableIssuer() bool {
 	for _, t := range v.trust.Load().issuers {
-		if t.remote != nil && rescind.MillisOf(t.remote.AsOf()) < since {
-			count += t.remote.Failed()
+		if t.isUnreachable() {
+			return true
 		}
 	}
-	return count
+	return false
 }
 
 func (v *Verifier) lacksStatusList() bool {

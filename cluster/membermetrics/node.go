@@ -364,6 +364,13 @@ var ofStore = []metric[status]{
 				put(s.Store.CheckWaits)
 			}
 		}},
+	{"store_list_start_timestamp_seconds", "Start time of the stored revocation list, or 0 if it has none. Absent " +
+		"while the node is not ready.", "",
+		func(s status, put put) {
+			if s.Ready { // A node that is loading has no start time yet.
+				put(max(s.ListStart.Unix(), 0))
+			}
+		}},
 	{"store_stream_losses_total", "Times that the shared stream or the database was found to have lost acknowledged " +
 		"records.", "",
 		func(s status, put put) { put(s.Store.Losses) }},

@@ -60,34 +60,36 @@ tests:
     interval: 15s
     input_series:
       - {series: 'rescind_ready{job="shop",instance="mismatch"}', values: '0x40'}
-      - {series: 'rescind_checks_total{job="shop",instance="mismatch",result="unknown"}', values: '0+9x40'}
+      - {series: 'rescind_checks_unavailable_total{job="shop",instance="mismatch"}', values: '0+9x40'}
       - {series: 'rescind_ready{job="shop",instance="idle"}', values: '0x40'}
       - {series: 'rescind_ready{job="shop",instance="claim"}', values: '1x40'}
-      - {series: 'rescind_checks_total{job="shop",instance="claim",result="unknown"}', values: '0+1x40'}
+      - {series: 'rescind_checks_unavailable_total{job="shop",instance="claim"}', values: '0+1x40'}
       - {series: 'rescind_checks_total{job="shop",instance="claim",result="valid"}', values: '0+9000x40'}
-      - {series: 'rescind_checks_total{job="shop",instance="strict",result="stale"}', values: '0+1x40'}
-      - {series: 'rescind_checks_total{job="shop",instance="strict",result="unknown"}', values: '0+1x40'}
-      - {series: 'rescind_checks_total{job="shop",instance="version",result="behind"}', values: '0+1x40'}
+      - {series: 'rescind_checks_unavailable_total{job="shop",instance="strict"}', values: '0+1x40'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="RescindChecksRefused", alertstate="firing"})
         eval_time: 4m
-        exp_samples: [{labels: '{}', value: 5}]
+        exp_samples: [{labels: '{}', value: 4}]
   - name: RescindChecksRefused fires for a replica with one request in five minutes
     interval: 15s
     input_series:
-      - {series: 'rescind_checks_total{job="shop",instance="a",result="unknown"}', values: '0x3 1x19 2x19'}
+      - {series: 'rescind_checks_unavailable_total{job="shop",instance="a"}', values: '0x3 1x19 2x19'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="RescindChecksRefused", alertstate="firing"})
         eval_time: 7m15s
         exp_samples: [{labels: '{}', value: 1}]
-  - name: RescindChecksRefused is silent for a start, a stop, a burst and other results
+  - name: RescindChecksRefused is silent for a start, a stop, a burst and what clients cause
     interval: 15s
     input_series:
       - {series: 'rescind_ready{job="shop",instance="starting"}', values: '0x10 1x30'}
       - {series: 'rescind_ready{job="shop",instance="stopping"}', values: '1x10 0 stale'}
-      - {series: 'rescind_checks_total{job="shop",instance="burst",result="unknown"}', values: '0x8 40 80x32'}
+      - {series: 'rescind_checks_unavailable_total{job="shop",instance="burst"}', values: '0x8 40 80x32'}
       - {series: 'rescind_checks_total{job="shop",instance="burst",result="revoked"}', values: '0+5x40'}
       - {series: 'rescind_checks_total{job="shop",instance="burst",result="invalid"}', values: '0+5x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="client",result="unknown"}', values: '0+5x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="client",result="stale"}', values: '0+5x40'}
+      - {series: 'rescind_checks_total{job="shop",instance="client",result="behind"}', values: '0+5x40'}
+      - {series: 'rescind_checks_unavailable_total{job="shop",instance="client"}', values: '0x40'}
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertname="RescindChecksRefused", alertstate="firing"}[10m])
         eval_time: 10m
@@ -100,24 +102,41 @@ tests:
       - expr: count(ALERTS{alertname="RescindRefuses", alertstate="firing"})
         eval_time: 4m
         exp_samples: [{labels: '{}', value: 1}]
-  - name: RescindLogoutsLost fires for lost rows and for a new list, and ends while old tokens keep coming
+  - name: RescindLogoutsLost fires for lost rows and for a new list, and ends after 30 minutes
     interval: 15s
     input_series:
       - {series: 'rescind_store_stream_losses_total{job="restored",instance="a"}', values: '0x8 1x200'}
       - {series: 'rescind_store_stream_losses_total{job="restored",instance="b"}', values: '0x8 1x200'}
-      - {series: 'rescind_checks_total{job="dropped",instance="a",result="predated"}', values: '0x8 1+1x200'}
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="dropped",instance="a"}', values: '100x8 200x200'}
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="replaced",instance="old"}', values: '0x4 stale'}
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="replaced",instance="new"}', values: '_x8 200x200'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="RescindLogoutsLost", alertstate="firing"})
         eval_time: 3m
-        exp_samples: [{labels: '{}', value: 2}]
+        exp_samples: [{labels: '{}', value: 3}]
       - expr: count(ALERTS{alertname="RescindLogoutsLost", alertstate="firing"})
         eval_time: 35m
         exp_samples: []
-  - name: RescindLogoutsLost is silent
+  - name: RescindLogoutsLost fires after a long stop, and for a second loss
+    interval: 1m
+    input_series:
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="stopped",instance="old"}', values: '100x2 stale'}
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="stopped",instance="new"}', values: '_x40 200x5'}
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="twice",instance="a"}', values: '100x2 200x37 300x5'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RescindLogoutsLost", alertstate="firing"})
+        eval_time: 42m
+        exp_samples: [{labels: '{}', value: 2}]
+  - name: RescindLogoutsLost is silent for old tokens, a first deployment, a rollout and lists that merge
     interval: 15s
     input_series:
       - {series: 'rescind_store_stream_losses_total{job="shop",instance="a"}', values: '1x40'}
-      - {series: 'rescind_checks_total{job="shop",instance="a",result="predated"}', values: '7x20 0x20'}
+      - {series: 'rescind_checks_total{job="shop",instance="a",result="predated"}', values: '0x20 1+1x20'}
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="first",instance="a"}', values: '_x8 100x32'}
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="rollout",instance="old"}', values: '100x20 stale'}
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="rollout",instance="new"}', values: '_x18 100x22'}
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="merge",instance="a"}', values: '_x8 100x32'}
+      - {series: 'rescind_store_list_start_timestamp_seconds{job="merge",instance="b"}', values: '_x6 101x4 100x30'}
       - {series: 'rescind_checks_total{job="shop",instance="a",result="revoked"}', values: '0+1x40'}
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertname="RescindLogoutsLost", alertstate="firing"}[10m])

@@ -103,6 +103,19 @@ func TestARolloutWithADatabaseFiresNoAlert(t *testing.T) {
 	}
 }
 
+func TestClientsFireNoAlert(t *testing.T) {
+	if !*alerts {
+		t.Skip("it runs with -alerts, as in .ci/step alerts")
+	}
+	t.Parallel()
+	a := newFixture(t, build(t, "v1.0.0")).startAPI()
+	b := a.replicas[1]
+	a.expectNoAlertDuring(func() {
+		a.repeat(500*time.Millisecond, func() { b.as(a.token(), "GET", "/v1/check", "Rescind-Max-Staleness", "1ns") })
+		a.awaitTrue(`rescind_checks_total{result="stale"} > 20`)
+	})
+}
+
 func replicaKilled(f *fixture) (fault, fix func()) {
 	c := f.startAPI().replicas[2]
 	return c.Kill, func() { c.start() }
@@ -185,8 +198,6 @@ func rowsLost(f *fixture) (fault, fix func()) {
 func listLost(f *fixture) (fault, fix func()) {
 	a := f.startAPI()
 	fault = func() {
-		older := a.token()
-		f.repeat(500*time.Millisecond, func() { a.replicas[1].as(older, "GET", "/v1/check") })
 		a.each(func(r *replica) { r.stop() })()
 		a.sql("DROP OWNED BY " + sqltest.User)
 		a.each(func(r *replica) { r.start() })()

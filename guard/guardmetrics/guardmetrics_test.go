@@ -22,6 +22,7 @@ import (
 	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/sqlmodel"
 	"rescind/internal/testing/storetest"
+	"rescind/rescindtest"
 	"rescind/token"
 )
 
@@ -180,4 +181,41 @@ func TestAServiceThatLacksTheListsClaimIsNotReadyAndCountsIts503s(t *testing.T) 
 		check(t, api.Close())
 		wantReady(t, api, false)
 	})
+}
+
+func TestAGuardExportsTheStartOfItsListWhileItIsReady(t *testing.T) {
+	const start = "rescind_store_list_start_timestamp_seconds"
+	synctest.Test(t, func(t *testing.T) {
+		cfg := settings(nil)
+		cfg.DB = new(sqlmodel.Database).Connect(t).DB
+		opened := float64(time.Now().Unix())
+		g, err := sqlguard.Open(t.Context(), cfg)
+		check(t, err)
+		if got := gauges(t, guardmetrics.Of(g))[start]; got < opened || got > float64(time.Now().Unix()+1) {
+			t.Errorf("the list started at %v, but the guard opened at %v", got, opened)
+		}
+
+		check(t, g.Close())
+		if _, isExported := gauges(t, guardmetrics.Of(g))[start]; isExported {
+			t.Error("a guard that is not ready exports a start time")
+		}
+	})
+}
+
+func TestATokenForAGuardWithoutAKeyIsNoFault(t *testing.T) {
+	cfg := settings(nil)
+	cfg.Secret = nil
+	cfg.OwnParser = true
+	g, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg)
+	check(t, err)
+	defer g.Close()
+
+	raw, err := jwt.New(jwt.SigningMethodHS256).SignedString(settings(nil).Secret)
+	check(t, err)
+	_, _ = g.Check(t.Context(), raw) // The counts show the result.
+	stats := g.Verifier().Report().CheckStats()
+	if state := g.Verifier().Readiness(); stats.Results[token.ResultUnknown] != 1 || stats.Unavailable != 0 ||
+		state.Refusal != "" {
+		t.Errorf("the counts are %+v, and the state is %+v", stats, state)
+	}
 }

@@ -48,6 +48,8 @@ type Remote struct {
 	asOf   atomic.Int64
 	failed atomic.Uint64 // fetches that failed or returned an invalid set
 
+	isFailing atomic.Bool // the latest fetch failed
+
 	wanted chan struct{} // holds one request to refresh
 
 	ctx     context.Context // ends run
@@ -107,6 +109,9 @@ func (r *Remote) AsOf() time.Time { return time.UnixMilli(r.asOf.Load()) }
 // Failed returns the number of fetches that failed or returned an invalid set.
 func (r *Remote) Failed() uint64 { return r.failed.Load() }
 
+// IsFailing reports whether the latest fetch failed.
+func (r *Remote) IsFailing() bool { return r.isFailing.Load() }
+
 // Start starts the background loop that fetches the keys, and adds it to running. Later calls do nothing. Start is
 // not safe for concurrent use.
 func (r *Remote) Start(running *sync.WaitGroup) {
@@ -143,6 +148,7 @@ func (r *Remote) run(ctx context.Context) {
 	wasWanted := false
 	for ctx.Err() == nil {
 		err := r.fetch(ctx)
+		r.isFailing.Store(err != nil)
 		switch {
 		case ctx.Err() != nil:
 			return

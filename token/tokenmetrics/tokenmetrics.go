@@ -36,12 +36,14 @@ type (
 )
 
 var ofVerifier = []metric[*token.Verifier]{
-	{"checks_total", "Token checks, by result. Those with the results stale, behind and unknown got 503.", "result",
+	{"checks_total", "Token checks, by result. Stale and behind got 503, and unknown got 503 or 500.", "result",
 		func(s *token.Verifier, put put) {
 			for result, n := range s.Report().CheckStats().Results {
 				put(n, result.String())
 			}
 		}},
+	{"checks_unavailable_total", "Token checks that got 503 for a cause that no client can bring about.", "",
+		func(s *token.Verifier, put put) { put(s.Report().CheckStats().Unavailable) }},
 	{"check_seconds", "Time to check a token, sampled for one check in 1,024.", "",
 		func(s *token.Verifier, put put) { put(s.Report().CheckStats().Times) }},
 	{"token_cache_hits_total", "Tokens found in the cache of verified tokens, which skips the signature check.", "",

@@ -260,8 +260,9 @@ var findings = map[string]advice{
 	},
 	"signing-key-revoked": {
 		severity: Critical,
-		when:     "The key with which this node signs tokens is revoked. For the next key, the finding is a warning.",
-		meaning:  "While a revoked key is the one that signs, every login and refresh at this node gets 503.",
+		when: "The key with which this node signs tokens is revoked. If the revoked key has not started signing " +
+			"yet, this is only a warning.",
+		meaning: "While a revoked key is the one that signs, every login and refresh at this node gets 503.",
 		do: "Run 'rescind keys rotate --dir DIR --leaked KID', where DIR holds issuer.jwks, and copy that file to every " +
 			"issuing node. No restart is needed. With 'rescind dev', DIR is its --data; without that flag, restart it.",
 	},

@@ -26,7 +26,7 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 	reasonChecksRefused: {
 		severity: Critical,
 		when:     "A check got 503 in the last five minutes, although this node is ready and in touch.",
-		meaning:  "Similar tokens get 503 too, and their clients keep them.",
+		meaning:  "Similar tokens get 503 too, and their clients keep them. A 503 that a client can cause is ignored.",
 		do: "Fix the cause that the finding quotes: add the claim to the tokens, correct the issuer's settings, or " +
 			"restore the connection to the issuer or the database. 'rescind check --explain' tests a token.",
 	},

@@ -19,10 +19,11 @@ type State struct {
 	Mismatch error
 
 	// Refusal describes the latest check that got 503 in the last minutes, with its cure if one is known. It is "" if
-	// there was none, or if the cause is known to be over. It contains no part of the token.
+	// there was none, or if the cause is known to be over. It ignores a 503 that a client can cause, and contains no
+	// part of the token.
 	Refusal string
 
-	// WasStale is true if the node's staleness caused Refusal. Only the node knows whether that cause is over.
+	// WasStale is true if the node's policy on staleness caused Refusal. Only the node knows whether that cause is over.
 	WasStale bool
 }
 

@@ -30,18 +30,35 @@ func (s *Lists) Check(q Query, now rescind.Millis, knowsTime func() bool) error 
 
 	reliable := held.reliable(now.Add(-s.leeway))
 	if held.lacks(q.Index) && (!reliable || !knowsTime() || held.issued < q.IssuedAt.Add(time.Second+s.leeway)) {
-		return refuse(errPending, "the cached status list lacks the token's entry, but may be outdated")
+		return refuse(s.whyPending(q.URI), "the cached status list lacks the token's entry, but may be outdated")
 	}
 
 	err := held.check(q.Index)
 	if err != nil || reliable || q.AcceptUnknown {
 		return err
 	}
-	return refuse(errPending, "the status list that the token refers to is unavailable")
+	return refuse(s.whyPending(q.URI), "the status list that the token refers to is unavailable")
 }
 
 // errPending is the error for a token whose status list is unavailable.
 var errPending = fmt.Errorf("%w: %w", problem.ErrNotReady, problem.ErrStatus)
+
+// These errors match errPending, and say why the list is not about to arrive.
+var (
+	ErrUnreachable = fmt.Errorf("%w", errPending) // Its latest fetch failed.
+	ErrTooMany     = fmt.Errorf("%w", errPending) // maxLists keeps it out.
+)
+
+func (s *Lists) whyPending(uri string) error {
+	found, isKnown := s.lists.Load(uri)
+	switch {
+	case isKnown && found.(*statusList).isFailing.Load():
+		return ErrUnreachable
+	case !isKnown && s.full.Load():
+		return ErrTooMany
+	}
+	return errPending
+}
 
 func refuse(err error, reason string) error { return problem.Refuse(err, "status", reason) }
 

@@ -78,11 +78,10 @@ func (s *Lists) add(uri string, fixed bool) *statusList {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.count >= maxLists {
-		if !s.full {
+		if !s.full.Swap(true) {
 			s.log.Error("the issuer's tokens refer to too many status lists; the excess lists are not fetched",
 				"limit", maxLists)
 		}
-		s.full = true
 		return nil
 	}
 	s.count++
@@ -98,7 +97,7 @@ func (s *Lists) forget(l *statusList) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.count--
-	s.full = false
+	s.full.Store(false)
 	if held := l.held.Load(); held != nil {
 		s.bytes -= held.list.Size()
 	}
@@ -114,6 +113,7 @@ func (s *Lists) follow(ctx context.Context, l *statusList) {
 			return
 		}
 		err := s.fetch(ctx, l)
+		l.isFailing.Store(err != nil)
 		switch {
 		case ctx.Err() != nil:
 			return

@@ -80,10 +80,11 @@ type Lists struct {
 	failed atomic.Uint64
 	slots  chan struct{} // a semaphore that limits concurrent fetches
 
-	mu    sync.Mutex // guards the next three fields
+	mu    sync.Mutex // guards the next two fields
 	count int        // the number of lists
 	bytes int        // the total size of the lists
-	full  bool       // reaching maxLists has been logged
+
+	full atomic.Bool // maxLists has kept a list out
 
 	ctx     context.Context // ends run
 	stop    context.CancelFunc
@@ -97,6 +98,8 @@ type statusList struct {
 	held  atomic.Pointer[fetchedList] // nil until the first successful fetch
 	asked atomic.Int64                // when a token last referred to it, in milliseconds
 	asOf  atomic.Int64                // when the fetch of held began
+
+	isFailing atomic.Bool // the latest fetch failed
 }
 
 // New returns the Lists for c. The caller must call SetSigner before Start.
