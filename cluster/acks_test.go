@@ -13,7 +13,7 @@ func TestWindowsAreForgottenAndBounded(t *testing.T) {
 	var tracker ackTracker
 	all := telemetry.NewHistogram(ackWindowBounds)
 	tracker.Meet(membersFrom(0, maxAckWindows+10))
-	tracker.Enter(&ackWaiter{start: time.Now()}, 1)
+	tracker.Enter(&ackWaiter{start: time.Now(), isMeasured: true}, 1)
 	for o := range gossip.Origin(maxAckWindows + 10) {
 		tracker.Acked(gossip.PeerAck{Origin: o + 1, Seq: 1}, all)
 	}

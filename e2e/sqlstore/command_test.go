@@ -126,6 +126,13 @@ func TestCommandsReachEveryKindOfReplica(t *testing.T) {
 // varying matches the parts of an output that differ between two runs: numbers, digests and versions.
 var varying = regexp.MustCompile(`(?m)"(digest|version)":"[^"]*"|^version.*|[0-9a-f:-]{20,}|[\d.]+`)
 
+// confirmation matches the line in which the two differ: only a command with the database knows that every replica
+// enforces the change. The length of that line's label decides the padding of the others.
+var (
+	confirmation = regexp.MustCompile(`(?m)^(enforced|acknowledged) by .*`)
+	padding      = regexp.MustCompile(` {2,}`)
+)
+
 func TestCommandsAnswerAsAnAdminPortDoes(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		s := startServer(t, d)
@@ -142,7 +149,10 @@ func TestCommandsAnswerAsAnAdminPortDoes(t *testing.T) {
 		} {
 			outcome := func(o operator, user string) string {
 				c := o.start(t, fmt.Sprintf(line, user))
-				return fmt.Sprintln(c.wait(t), varying.ReplaceAllString(c.stdout.String()+c.stderr.String(), "_"))
+				code := c.wait(t)
+				output := varying.ReplaceAllString(c.stdout.String()+c.stderr.String(), "_")
+				output = confirmation.ReplaceAllString(output, "confirmed")
+				return fmt.Sprintln(code, padding.ReplaceAllString(output, "  "))
 			}
 			if got, want := outcome(operatorOf(d.URL()), "ann"), outcome(s.admin, "bob"); got != want {
 				t.Errorf("%s gives\n%s\nand at the admin port\n%s", line, got, want)
