@@ -302,7 +302,12 @@ func TestAParentExcusesOnlyTheTimeOfARollCall(t *testing.T) {
 // The cases share one fleet, because its start takes most of the time.
 func TestALargeFleetCallsTheRoll(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		r := newLargeFleet(t, fleet.LargeFrom+1)
+		r := newDatabaseRig(t, 0)
+		for range fleet.LargeFrom + 1 {
+			r.add(func(*Config) {})
+		}
+		time.Sleep(gossipSpreadsWithin)
+		r.awaitQuiet()
 
 		r.links[0].SetFaults(databaseDown)
 		time.Sleep(pastTheLimit)
