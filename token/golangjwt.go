@@ -28,9 +28,7 @@ import (
 // calls that fail because the node cannot decide. ParseWithClaims is safe for concurrent use.
 func (v *Verifier) ParseWithClaims(raw string, claims jwt.Claims) (*jwt.Token, error) {
 	verified, err := v.Verify(raw)
-	if err != nil {
-		v.observeIfUnavailable(err)
-	}
+	v.CountUnavailable(err)
 	if errors.Is(err, ErrExpired) || errors.Is(err, ErrNotYetValid) {
 		err = cmp.Or(v.refusalAtAnyTime(raw), err)
 	}

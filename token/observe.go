@@ -109,9 +109,11 @@ func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error))
 	return verified, err
 }
 
-// observeIfUnavailable is Observe for an entrance that counts only the checks that get 503.
-func (v *Verifier) observeIfUnavailable(err error) {
-	if Status(err) == http.StatusServiceUnavailable {
+// CountUnavailable counts the error of a check if its status is 503. It replaces Observe at an entrance that cannot
+// tell an access token from an ID token, because Observe learns from each accepted token what logouts must end. It is
+// not for applications.
+func (v *Verifier) CountUnavailable(err error) {
+	if err != nil && Status(err) == http.StatusServiceUnavailable {
 		v.results[ResultOf(err)].Add(1)
 		v.noteRefusal(err)
 	}

@@ -104,7 +104,7 @@ func TestPredatedTokenIsRefusedAtEveryEntrance(t *testing.T) {
 		wantBody(t, r.Post("/v1/explain", `{"token":"`+old.AccessToken+`"}`), 200,
 			`"result":"predated"`, `"status":401`, `"claim":"iat"`, "start time")
 		wantBody(t, r.Ask("/v1/check", apitest.AccessToken(t, "iat", nil)), 401, problem.Predated.Type(), "no iat")
-		apitest.WantLines(t, apitest.Scrape(t, r.Rig), `rescind_checks_total{result="predated"} 6`)
+		apitest.WantLines(t, apitest.Scrape(t, r.Rig), `rescind_checks_total{result="predated"} 4`)
 
 		// A login that ends the other sessions spares one-time tokens, but not one whose use may be forgotten.
 		fresh := need(r.issuer.Login(t.Context(), "alice", issuer.LoginOptions{Only: issuer.OnePerSubject}))

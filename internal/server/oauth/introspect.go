@@ -68,10 +68,9 @@ func (e *Endpoints) PostIntrospect(w http.ResponseWriter, r *http.Request) error
 		problem.Accept.Write(w, err.Error())
 		return nil
 	}
-	verified, err := e.Verifier.Observe(r.Context(), func() (*token.Verified, error) {
-		fresh := token.FreshnessOf(r.Header)
-		return e.Verifier.VerifyHeld(r.Context(), form.Get("token"), fresh, token.Holder{Elsewhere: true})
-	})
+	verified, err := e.Verifier.VerifyHeld(r.Context(), form.Get("token"), token.FreshnessOf(r.Header),
+		token.Holder{Elsewhere: true})
+	e.Verifier.CountUnavailable(err)
 	switch {
 	case err == nil && caller.isAudienceOf(verified):
 		out := introspectionOf(verified)

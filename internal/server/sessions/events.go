@@ -29,7 +29,8 @@ func (e *Endpoints) GetSessionEvents(w http.ResponseWriter, r *http.Request) err
 	wait, err := e.pollTime(r)
 	var verified *token.Verified
 	if err == nil {
-		verified, err = e.Verifier.Observe(r.Context(), func() (*token.Verified, error) { return e.verifyBearer(r) })
+		verified, err = e.verifyBearer(r)
+		e.Verifier.CountUnavailable(err)
 	}
 	if err != nil {
 		return err
