@@ -197,7 +197,7 @@ func TestTheCheckFormsInEachStateOfAUser(t *testing.T) {
 	}
 
 	p := newUserPages(t, "valid")
-	withdrawal := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: apitest.Issuer}, Withdraw: true}
+	withdrawal := rescind.Revocation{Scope: rescind.ScopeIss, Issuer: apitest.Issuer, Withdraw: true}
 	if _, err := p.node.Revoke(t.Context(), withdrawal, rescind.AckLocal); err != nil {
 		t.Fatal(err)
 	}
