@@ -48,15 +48,14 @@ func compactingSite(t *testing.T, members int, maxBytes int64) *site {
 // The values take several times the size of the stream. The counter of a node that has stopped outlives the purges.
 func TestCountersAreCompacted(t *testing.T) {
 	t.Parallel()
-	scale := fixtures.Sample(1, 2)
-	s := compactingSite(t, 3, int64(scale)*64<<10)
+	s := compactingSite(t, 3, 128<<10)
 	stopped := s.members[2]
 	stopped.count(t, counter(9, 1))
 	stopped.Close()
 	s.members = s.members[:2]
 	s.members[0].acked.Join(counter(9, 1))
 	s.revoke(3)
-	for value := 1; value <= scale*750; value++ {
+	for value := 1; value <= 1500; value++ {
 		session := uint64(value % 2)
 		s.members[session].count(t, counter(session, value))
 	}
