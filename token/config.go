@@ -384,7 +384,7 @@ type VerifierConfig struct {
 	OthersHaveKeys bool
 
 	// NoKey, if not nil, is the error for every token that the verifier is asked to verify. A guard sets it if only the
-	// application has keys. Vouch still works.
+	// application has keys. Tokens that the application has verified can still be checked.
 	NoKey *Error
 }
 
