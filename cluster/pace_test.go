@@ -11,7 +11,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// Seven replicas are enough to send heartbeats slowly, and to ask only a sample for acknowledgements.
+// Seven replicas are enough to send heartbeats slowly.
 func TestALargerFleetKeepsEveryPromise(t *testing.T) {
 	t.Parallel()
 	const size = 7
@@ -21,7 +21,7 @@ func TestALargerFleetKeepsEveryPromise(t *testing.T) {
 		fixtures.Eventually(t, "all are members", func() bool { return len(first.state.ackMembers()) == size-1 })
 
 		for i := range size {
-			id := fmt.Sprint("sampled", i)
+			id := fmt.Sprint("session", i)
 			receipt := r.revoke(0, id, rescind.AckDefault)
 			if len(receipt.Acknowledged) == 0 {
 				t.Error("the logout succeeded before another replica held it")
@@ -31,7 +31,7 @@ func TestALargerFleetKeepsEveryPromise(t *testing.T) {
 			})
 			wantVerdict(t, r.nodes[i], tokenOf(id), rescind.Revoked)
 		}
-		if receipt := r.revoke(0, "sampled0", size-1); len(receipt.Acknowledged) != size-1 {
+		if receipt := r.revoke(0, "session0", size-1); len(receipt.Acknowledged) != size-1 {
 			t.Errorf("repeating a logout for all peers got %v", receipt.Acknowledged)
 		}
 

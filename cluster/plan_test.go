@@ -59,13 +59,11 @@ func planRows() []planRow {
 		{kind: logoutWrite, modes: database, levels: usualLevels, awaits: registeredReplicas | plain, isUrgent: true},
 		{kind: logoutWrite, modes: asParent, levels: usualLevels, awaits: parent | plain, isUrgent: true},
 		{kind: logoutWrite, modes: allWriteModes, levels: policyLocal, awaits: plain, isUrgent: true},
-		{kind: logoutWrite, modes: modesWithStore, levels: callLocal, awaits: ackQuorum, isUrgent: true},
-		{kind: logoutWrite, modes: memory, levels: callLocal, awaits: ackQuorum},
+		{kind: logoutWrite, modes: allWriteModes, levels: callLocal, awaits: ackQuorum, isUrgent: true},
 
 		{kind: refreshWrite, modes: withoutDisks, levels: defaultLevels, awaits: plain, isUrgent: true},
 		{kind: refreshWrite, modes: withDisks, levels: defaultLevels, awaits: ackQuorum, isUrgent: true},
-		{kind: refreshWrite, modes: modesWithStore, levels: namedLevels, awaits: ackQuorum, isUrgent: true},
-		{kind: refreshWrite, modes: memory, levels: namedLevels, awaits: ackQuorum},
+		{kind: refreshWrite, modes: allWriteModes, levels: namedLevels, awaits: ackQuorum, isUrgent: true},
 
 		{kind: importWrite, modes: allWriteModes, levels: allLevels, awaits: ackQuorum},
 

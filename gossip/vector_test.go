@@ -89,3 +89,18 @@ func TestVectorNeverGoesBack(t *testing.T) {
 		}
 	}
 }
+
+// Release 0.15 names the peers that it wants an acknowledgement from, and its MACs cover those names.
+func TestABatchThatNamesOtherConfirmersIsAcknowledged(t *testing.T) {
+	const now = 2 * time.Second
+	a, b := twoWithKeys(t)
+	a.Ready(now)
+	records := freshRecords(0, 1)
+	a.own.extend(records)
+	a.out.broadcastBatch(&Batch{First: 1, Head: 1, Records: records, Confirmers: []Origin{7, 9}})
+
+	exchange(t, now, a, b)
+	if _, r := committed(b, now); acksIn(r, a.cfg.Origin).Seq != 1 {
+		t.Errorf("the receiver sends %+v, want an acknowledgement of record 1", r.Send)
+	}
+}

@@ -79,7 +79,6 @@ func TestAnOriginThatReachesOnePeerHasItGossip(t *testing.T) {
 	f.isHidden = true
 	f.cutOff(forGood, r, peer)
 	f.logOut(r, f.wall(r))
-	r.core.RequestAcks()
 	r.core.Expedite(f.now)
 	f.watch(t, gossip.UrgentFor, func() {})
 	if !slices.Contains(f.gossipers, peer.origin) || len(f.gossipers) > 2 {
