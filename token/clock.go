@@ -7,6 +7,38 @@ import (
 	"rescind"
 )
 
+// checkClaimsNow is checkClaims at the present time, which it returns. It drops an expired token from the cache.
+func (v *Verifier) checkClaimsNow(a *signedToken, r *verifyOptions) (now time.Time, err error) {
+	now = v.config.Now()
+	err = v.checkClaims(a, r, rescind.MillisOf(now))
+	if err == nil || !dependsOnTime(err) {
+		return now, err
+	}
+
+	now, err = v.checkClaimsAgain(a, r)
+	if errors.Is(err, ErrExpired) {
+		v.cache.Get().drop(a.raw)
+	}
+	return now, err
+}
+
+// checkClaimsAgain repeats a check of the claims that the time has failed, because the clock may have jumped. A
+// rejection holds only if the node trusts its clock both before and after the new reading. Otherwise the node cannot
+// decide, unless the token has ended anyway.
+func (v *Verifier) checkClaimsAgain(a *signedToken, r *verifyOptions) (now time.Time, err error) {
+	wasTrusted := v.node.KnowsTime()
+	now = v.config.Now()
+	err = v.checkClaims(a, r, rescind.MillisOf(now))
+	if err == nil || wasTrusted && v.node.KnowsTime() {
+		return now, err
+	}
+
+	if ending := v.findEnding(a, r, rescind.MillisOf(now)); isRefusal(ending) {
+		return now, ending
+	}
+	return now, errClock
+}
+
 // errClock replaces a rejection that depends on the time while the clock is not trusted. A 401 would make the
 // client discard a token that may be valid.
 var errClock = refuse(ErrNotReady, "time", "this node cannot confirm right now that its clock is correct")
@@ -32,23 +64,4 @@ type PeersChecker interface {
 	// ClocksAhead returns how far the fastest of the other nodes' clocks is ahead of this machine's. The result is
 	// between 0 and rescind.MaxClockSkew. It must not block.
 	ClocksAhead() time.Duration
-}
-
-// refuseByTime checks again a token that failed a time check, because the clock may have jumped. The rejection
-// holds only if the clock is trusted both before and after it is read again. A revoked token is rejected in any
-// case.
-func (v *Verifier) refuseByTime(a *signedToken, r *verifyOptions) (now time.Time, err error) {
-	trustedBefore := v.node.KnowsTime()
-	now = v.config.Now()
-	err = v.validateClaims(a, r, rescind.MillisOf(now))
-	if err != nil && trustedBefore && v.node.KnowsTime() {
-		return now, err
-	}
-	if refusal := v.checkRevocationAndStatus(a, r, rescind.MillisOf(now)); refusal != nil && !isUndecided(refusal) {
-		return now, refusal
-	}
-	if err != nil {
-		return now, errClock
-	}
-	return now, nil
 }

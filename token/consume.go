@@ -91,7 +91,7 @@ func (v *Verifier) consumeByContent(ctx context.Context, c Consumer, t *Verified
 // VerifyOneTime runs the checks of Consume, except whether the token has been used or revoked. It does not consume
 // the token. A token that fails here would also fail Consume.
 func (v *Verifier) VerifyOneTime(raw string) (*Verified, error) {
-	return v.verify(raw, verifyOptions{ignoreRevocation: true, checkStatus: true, types: []string{TypeOneTime}})
+	return v.verify(raw, verifyOptions{purpose: forOneTimeUse})
 }
 
 // These errors report why a one-time token could not be consumed. Test for them with errors.Is.

@@ -260,9 +260,10 @@ func (v *Verifier) ClearDeadCookies(h http.Header, r *http.Request, places Place
 // With blocksLogin, a malformed, forged or expired token is dead too. Otherwise its cookie stays, because the
 // application may need that value, and a logout with an expired token still ends the session.
 func (v *Verifier) isDead(raw string, blocksLogin bool) bool {
-	_, err := v.verify(raw, anyUse)
+	_, err := v.verify(raw, verifyOptions{purpose: forOtherToken})
 	if errors.Is(err, ErrRevoked) {
-		t, err := v.verify(raw, Inspection{AllowExpired: true, Types: anyUse.types, AnyAudience: true}.options())
+		anyUse := Inspection{AllowExpired: true, Types: forOtherToken.rules().otherTypes, AnyAudience: true}
+		t, err := v.verify(raw, verifyOptions{purpose: forInspection, relaxed: anyUse})
 		endsForGood := func(f Finding) bool { return f.endsForGood(t) }
 		return err == nil && (t.isReplay() || slices.ContainsFunc(v.lookUps(t), endsForGood))
 	}

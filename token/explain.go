@@ -136,7 +136,7 @@ const (
 	stepNotReached Outcome = "not reached" // an earlier step refused the token
 )
 
-// steps are in the order of authenticate and validateClaims.
+// steps are in the order of authenticate and accept.
 var steps = []Step{
 	{Check: "size", Asks: "Is it short enough?"},
 	{Check: "form", Asks: "Is it a JWT: three parts in base64url?"},
@@ -157,18 +157,18 @@ var steps = []Step{
 
 // Explain verifies raw as Verify does, and reports each step. It is meant for diagnosis rather than for the request
 // path: it allocates, and may wait for writers of the revocation set.
-func (rep Reporter) Explain(raw string) Explanation { return rep.explain(raw, verifyOptions{}) }
+func (rep Reporter) Explain(raw string) Explanation { return rep.explain(raw, forRequest) }
 
 // Explain is [Reporter.Explain] for a refresh route.
 func (r RefreshVerifier) Explain(raw string) Explanation {
-	e := r.verifier.Report().explain(raw, refreshOptions)
+	e := r.verifier.Report().explain(raw, forRefresh)
 	if i := slices.IndexFunc(e.Steps, func(s Step) bool { return s.Check == "type" }); i >= 0 {
 		e.Steps[i].Asks = "Is it a refresh token?"
 	}
 	return e
 }
 
-func (rep Reporter) explain(raw string, options verifyOptions) Explanation {
+func (rep Reporter) explain(raw string, p purpose) Explanation {
 	if noKey := rep.v.config.NoKey; noKey != nil {
 		return Explanation{
 			Err:       noKey,
@@ -178,11 +178,10 @@ func (rep Reporter) explain(raw string, options verifyOptions) Explanation {
 	}
 
 	var e Explanation
-	options.held = true
+	options := verifyOptions{purpose: p, binding: bindingNext}
 	_, e.Err = rep.v.verify(raw, options)
-	verified, err := rep.v.verify(raw, Inspection{
-		AllowExpired: true, WithoutExp: rescind.MaxLifetimeLimit, Types: otherTypes, AnyAudience: true,
-	}.options())
+	lenient := Inspection{AllowExpired: true, WithoutExp: rescind.MaxLifetimeLimit, Types: otherTypes, AnyAudience: true}
+	verified, err := rep.v.verify(raw, verifyOptions{purpose: forInspection, relaxed: lenient})
 	if err == nil {
 		e.Verified, e.Findings = verified, rep.findings(verified)
 	}

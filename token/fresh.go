@@ -101,23 +101,33 @@ func (v *Verifier) VerifyFresh(ctx context.Context, raw string, f Freshness) (*V
 
 func (v *Verifier) verifyFresh(ctx context.Context, raw string, f Freshness, r verifyOptions) (*Verified, error) {
 	r.acceptStale, r.maxStaleness = f.AcceptStale, f.MaxStaleness
-	r.isLimitOfRequest = f.isLimitOfRequest
-	r.forRoute = !r.anyHolder // Introspection has no route.
+	r.forRoute = r.binding != bindingElsewhere // Introspection has no route.
 	verified, err := v.verify(raw, r)
-	if err != nil || f.Version == "" && f.bad == nil {
-		return verified, err
-	}
-	if f.bad != nil {
+	switch {
+	case err != nil:
+		return nil, f.blame(err)
+	case f.bad != nil:
 		return nil, f.bad
+	case f.Version == "":
+		return verified, nil
 	}
+
 	late := v.waitFor(rescind.ForCaller(ctx, callerOf(verified)), f.Version)
 	if verified, err = v.verify(raw, r); err != nil { // the awaited revocation may cover the token
-		return nil, err
+		return nil, f.blame(err)
 	}
 	if late != nil {
 		return nil, late
 	}
 	return verified, nil
+}
+
+// blame tells a limit on staleness that the request has set from the route's own, which no client can bring about.
+func (f Freshness) blame(err error) error {
+	if err == errStaleForRoute && f.isLimitOfRequest {
+		return errStaleForRequest
+	}
+	return err
 }
 
 // callerOf identifies the token's owner, so that one subject gets a limited share of the waiting slots however many

@@ -59,11 +59,10 @@ func (v *Verifier) ParseWithClaims(raw string, claims jwt.Claims) (*jwt.Token, e
 
 // refusalAtAnyTime returns what refuses an access token apart from its exp and nbf, or nil.
 func (v *Verifier) refusalAtAnyTime(raw string) error {
-	t, err := v.verify(raw, verifyOptions{allowExpired: true, early: rescind.MaxLifetimeLimit})
+	anyTime := Inspection{AllowExpired: true, Early: rescind.MaxLifetimeLimit}
+	t, err := v.verify(raw, verifyOptions{purpose: forRequest, relaxed: anyTime})
 	if err == nil && t.refreshableFor > 0 {
-		r := refreshOptions
-		r.allowExpired, r.early = true, rescind.MaxLifetimeLimit
-		_, err = v.verify(raw, r)
+		_, err = v.verify(raw, verifyOptions{purpose: forRefresh, relaxed: anyTime})
 	}
 	return err
 }

@@ -95,16 +95,17 @@ func (v *Verified) BoundKey() string {
 // Each DPoP proof is valid once in the whole cluster, which costs one write. Two nodes can both accept a proof only
 // before either has learned of the other's use.
 func (v *Verifier) VerifyHeld(ctx context.Context, raw string, f Freshness, h Holder) (*Verified, error) {
-	return v.verifyHeld(ctx, raw, f, h, verifyOptions{})
+	return v.verifyHeld(ctx, raw, f, h, forRequest)
 }
 
-func (v *Verifier) verifyHeld(
-	ctx context.Context, raw string, f Freshness, h Holder, r verifyOptions,
-) (*Verified, error) {
-	r.held, r.anyHolder = true, h.Elsewhere
-	verified, err := v.verifyFresh(ctx, raw, f, r)
-	if err != nil || h.Elsewhere {
-		return verified, err
+func (v *Verifier) verifyHeld(ctx context.Context, raw string, f Freshness, h Holder, p purpose) (*Verified, error) {
+	if h.Elsewhere {
+		return v.verifyFresh(ctx, raw, f, verifyOptions{purpose: p, binding: bindingElsewhere})
+	}
+
+	verified, err := v.verifyFresh(ctx, raw, f, verifyOptions{purpose: p, binding: bindingNext})
+	if err != nil {
+		return nil, err
 	}
 	if err := v.checkHolder(ctx, raw, verified, &h); err != nil {
 		return nil, err
@@ -119,11 +120,13 @@ func refuseProof(reason string) error { return refuse(ErrProof, "holder", reason
 // checkBindingPolicy rejects a bound token if its binding is required but will not be checked.
 func (a *signedToken) checkBindingPolicy(r *verifyOptions) error {
 	switch {
-	case a.confirmation == nil || r.anyHolder || a.issuer.SenderConstrained == BoundIgnore:
+	case a.confirmation == nil, a.issuer.SenderConstrained == BoundIgnore:
+		return nil
+	case r.purpose.rules().ignoresBinding, r.binding == bindingElsewhere:
 		return nil
 	case a.issuer.SenderConstrained != BoundCheck:
 		return refuseHolder("the token is bound to a key of its holder, and that is not checked for its issuer")
-	case !r.held:
+	case r.binding == bindingUnchecked:
 		return refuseHolder("the token is bound to a key of its holder, and that is not checked here")
 	}
 	return nil

@@ -42,16 +42,16 @@ func (v *Verifier) clusterLifetime() time.Duration {
 	return v.config.MaxLifetime
 }
 
-// expiry returns when a expires under r. A token without exp expires after r.withoutExp, or else after the maximum
+// expiry returns when a expires under r. A token without exp expires after r.relaxed.WithoutExp, or else after the maximum
 // lifetime.
 func (v *Verifier) expiry(a *signedToken, r *verifyOptions) rescind.Millis {
 	switch {
-	case a.claims.exp != 0 && r.inWindow:
+	case a.claims.exp != 0 && r.purpose.rules().addsWindow:
 		return a.claims.exp.Add(a.refreshWindow())
 	case a.claims.exp != 0:
 		return a.claims.exp
-	case r.withoutExp > 0:
-		return a.claims.iat.Add(min(r.withoutExp, v.maxLifetime(), v.node.LifetimeAt(a.claims.iat)))
+	case r.relaxed.WithoutExp > 0:
+		return a.claims.iat.Add(min(r.relaxed.WithoutExp, v.maxLifetime(), v.node.LifetimeAt(a.claims.iat)))
 	}
 	return a.claims.iat.Add(min(v.maxLifetime(), v.node.LifetimeAt(a.claims.iat)))
 }
@@ -74,7 +74,12 @@ func (v *Verified) recordExpiry() time.Time {
 
 // checkLifetime refuses a token that could outlive its own revocation.
 func (v *Verifier) checkLifetime(a *signedToken, r *verifyOptions, now rescind.Millis) error {
-	c, allowNoExp := &a.claims, a.issuer.AllowNoExp || r.withoutExp > 0
+	c, allowNoExp := &a.claims, a.issuer.AllowNoExp || r.relaxed.WithoutExp > 0
+	allowsLongLived := r.purpose.rules().allowsLongLived
+
+	// c.issued is derived from the issuer's settings, if the token has no iat or a backdated one.
+	isDatedTooLate := c.issued > v.latestIssue(now, r) && !allowsLongLived
+
 	switch {
 	case c.exp == 0 && !allowNoExp:
 		return refuseClaim(ErrClaims, "time", "exp", "the token has no expiry",
@@ -82,17 +87,18 @@ func (v *Verifier) checkLifetime(a *signedToken, r *verifyOptions, now rescind.M
 	case c.exp == 0 && c.iat == 0:
 		return refuseClaim(ErrClaims, "time", "exp", "the token has neither an expiry nor an issue time",
 			"such a token would outlive every revocation; have the issuer add exp or iat, or set issued-at-claim")
-	case c.issued > v.latestIssue(now, r) && c.iat == 0 && !r.toRevoke && a.Type == TypeRefresh:
+	case isDatedTooLate && c.iat == 0 && a.Type == TypeRefresh:
 		return refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
 			"set RefreshLifetime to the longest lifetime that the issuer gives a refresh token")
-	case c.issued > v.latestIssue(now, r) && c.iat == 0 && !r.toRevoke:
+	case isDatedTooLate && c.iat == 0:
 		return errLongerThanAccessLifetime
-	case c.issued > v.latestIssue(now, r) && c.iat != c.issued && !r.toRevoke:
+	case isDatedTooLate && c.iat != c.issued:
 		return errNotBackdated
 	case c.exp.Add(a.refreshWindow()) > v.horizon(a, now, r):
 		return refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
 			"the time from issue to exp, plus any refresh-window, must fit within tokens.max-lifetime")
-	case c.iat == 0 || c.exp == 0 || r.toRevoke:
+	case c.iat == 0 || c.exp == 0 || allowsLongLived:
+		return nil
 	case lastUse(a, r, now) > c.iat.Add(v.node.LifetimeAt(c.iat)+v.slack(r)):
 		return errLongerThanFormerLifetime
 	}
@@ -107,7 +113,7 @@ const maxSlack = 5 * time.Second
 // the slack takes only what the verifier's leeway leaves of that time. A logout allows the most, because another node
 // may have less leeway.
 func (v *Verifier) slack(r *verifyOptions) time.Duration {
-	if r.toRevoke {
+	if r.purpose.rules().allowsLongLived {
 		return maxSlack
 	}
 	return min(maxSlack, rescind.MaxLeeway-v.config.Leeway)
@@ -128,7 +134,7 @@ func (pl Planner) LeewayEnd(t *Verified) time.Time {
 // lastUse returns the expiry of a, or now if a is being refreshed after its expiry. The rest of the refresh window does
 // not count, because that window may have grown together with the lifetime.
 func lastUse(a *signedToken, r *verifyOptions, now rescind.Millis) rescind.Millis {
-	if r.inWindow {
+	if r.purpose.rules().addsWindow {
 		return max(a.claims.exp, min(now, a.claims.exp.Add(a.refreshWindow())))
 	}
 	return a.claims.exp
@@ -150,11 +156,11 @@ var (
 
 // latestIssue returns the latest time of issue that a token may have at now.
 func (v *Verifier) latestIssue(now rescind.Millis, r *verifyOptions) rescind.Millis {
-	return now.Add(max(v.config.Leeway, rescind.MaxClockSkew) + r.early)
+	return now.Add(max(v.config.Leeway, rescind.MaxClockSkew) + r.relaxed.Early)
 }
 
 // horizon returns the latest time until which a may be used or refreshed. A token without iat
-// counts as issued now. A token that is to be revoked (r.toRevoke) only has to expire before its revocation does,
+// counts as issued now. A token that is to be revoked only has to expire before its revocation does,
 // because another node may accept a token that this node refuses.
 func (v *Verifier) horizon(a *signedToken, now rescind.Millis, r *verifyOptions) rescind.Millis {
 	iat, lifetime := a.claims.iat, v.maxLifetime()
@@ -163,10 +169,10 @@ func (v *Verifier) horizon(a *signedToken, now rescind.Millis, r *verifyOptions)
 		lifetime = min(lifetime+window, v.node.ClusterLifetime())
 	}
 
-	switch {
-	case r.toRevoke && iat == 0:
+	switch allowsLongLived := r.purpose.rules().allowsLongLived; {
+	case allowsLongLived && iat == 0:
 		return now.Add(v.clusterLifetime())
-	case r.toRevoke:
+	case allowsLongLived:
 		return max(iat, now).Add(v.clusterLifetime() + v.slack(r))
 	case iat == 0:
 		return now.Add(lifetime)

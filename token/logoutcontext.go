@@ -183,8 +183,8 @@ func isLogoutOrRefusal(err error) bool {
 
 // checkList asks only the node about v, whose signature and times it takes for granted.
 func (v *Verified) checkList() error {
-	options := v.terms.options()
-	options.allowRetired = true
+	options := verifyOptions{checkTerms: v.terms}
+	options.purpose = forStream
 	err := v.verifier.checkRevocation(v.signed.Get(), &options, rescind.MillisOf(v.verifier.config.Now()))
 	if !isLogoutOrRefusal(err) {
 		return nil

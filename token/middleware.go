@@ -120,7 +120,7 @@ type middleware struct {
 	origins  []string // see TrustedOrigins
 	fresh    Freshness
 	require  Requirement
-	options  verifyOptions
+	purpose  purpose
 	optional bool
 	outlives bool // see OutliveLogout
 	open     []func(*http.Request) bool
@@ -224,7 +224,7 @@ func (m *middleware) admit(r *http.Request, usable http.Header) (*Verified, erro
 	if err != nil {
 		return nil, err
 	}
-	verified, err := m.verifier.verifyHeld(r.Context(), found.Token, fresh, holderOf(r), m.options)
+	verified, err := m.verifier.verifyHeld(r.Context(), found.Token, fresh, holderOf(r), m.purpose)
 	if err == nil {
 		err = m.verifier.VerifyOthers(r.Context(), found.Others, fresh)
 	}

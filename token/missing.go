@@ -56,11 +56,8 @@ var (
 const adviceOfListStart = "the token counts as older than the revocation list; only at a first deployment, set " +
 	"store.empty-until (RESCIND_STORE_EMPTY_UNTIL) to a time after the rollout"
 
-// These errors mark a token that has needs. refuseNeedy replaces them by a refusal that names those needs.
-var (
-	errNoClaim    = refuse(ErrNotReady, "claims", "the token lacks a claim that a logout needs")
-	errNoAudience = refuse(ErrNotReady, needAudience.check, needAudience.reason)
-)
+// errNoClaim marks a token that lacks claims. refuseNeedy replaces it by a refusal that names them.
+var errNoClaim = refuse(ErrNotReady, "claims", "the token lacks a claim that a logout needs")
 
 // missingClaims returns a need for each claim that signed lacks and its issuer requires.
 func (signed *signedToken) missingClaims() (needs []*need) {
@@ -95,41 +92,44 @@ func (v *Verified) IsOfMachine() bool {
 	return strings.TrimSuffix(t.Subject, "@clients") == t.ClientID
 }
 
-// refuseUnfit returns the refusal of a token that has signedToken.unfit. listed is the list's refusal, or nil.
-func (v *Verifier) refuseUnfit(a *signedToken, listed error) error {
+// checkAudienceIsSet refuses a token that has an audience, if the settings name none to compare it with.
+func (v *Verifier) checkAudienceIsSet(a *signedToken, r *verifyOptions, now rescind.Millis) error {
+	if len(a.issuer.Audience) > 0 || a.passesAudience(r) {
+		return nil
+	}
+	return v.refuseNeedy(a, append(a.missingClaims(), needAudience), v.findEnding(a, r, now))
+}
+
+// checkNeededClaims refuses a token that lacks a claim which logouts need, or that VerifierConfig.Admit has refused.
+// Such a token can still log out, and can stand beside a request's own token.
+func (v *Verifier) checkNeededClaims(a *signedToken, r *verifyOptions, now rescind.Millis) error {
+	if a.refusal == nil || r.purpose.rules().ignoresList || r.purpose == forOtherToken {
+		return nil
+	}
+
+	listed := v.checkNotEnded(a, r, now)
 	switch {
-	case a.unfit == errNoClaim:
+	case a.refusal == errNoClaim:
 		return v.refuseNeedy(a, a.missingClaims(), listed)
 	case listed != nil:
 		return listed
 	}
-	return a.unfit
-}
-
-// refuseWithoutAudience returns the refusal of a token for which validateClaims has returned errNoAudience.
-func (v *Verifier) refuseWithoutAudience(a *signedToken, r *verifyOptions, now rescind.Millis) error {
-	listed := v.checkRevocationAndStatus(a, r, now)
-	switch {
-	case r.asOther && (listed == nil || isUndecided(listed)):
-		return errNoAudience
-	case r.asOther:
-		return listed
-	}
-	return v.refuseNeedy(a, append(a.missingClaims(), needAudience), listed)
+	v.reviewRefusal(a.refusal, r)
+	return a.refusal
 }
 
 // refuseNeedy returns and logs the refusal of a token that has these needs. Its status is 503, because the client must
 // keep a token that a setting would cure. listed is the list's refusal, or nil. That refusal prevails if the token has
 // certainly ended, because the client must then log in again.
 func (v *Verifier) refuseNeedy(a *signedToken, needs []*need, listed error) error {
-	isInDoubt := listed == nil || isUndecided(listed) || !a.hasIat && v.restsOnDate(a, listed)
+	isInDoubt := !isRefusal(listed) || !a.hasIat && v.restsOnDate(a, listed)
 	if !isInDoubt && !errors.Is(listed, ErrPredated) {
 		return listed
 	}
 
 	reason, advice := v.describeNeeds(needs)
 	refusal := &Error{Check: needs[0].check, Claim: needs[0].claim, Reason: reason, Advice: advice, Err: ErrNotReady}
-	if predated, isRefusal := errors.AsType[*Error](listed); isRefusal && !isInDoubt {
+	if predated, ok := errors.AsType[*Error](listed); ok && !isInDoubt {
 		refusal = new(*predated)
 		refusal.Advice = adviceOfListStart + problem.Also + reason + "; " + advice
 	} else if v.isBeforeListStart(a) {
@@ -149,9 +149,13 @@ func (v *Verifier) refuseNeedy(a *signedToken, needs []*need, listed error) erro
 }
 
 // withNeeds returns err, the refusal of a token's lifetime, with advice on all else that the token needs.
-func (v *Verifier) withNeeds(err error, a *signedToken, lacksAudience bool) error {
+func (v *Verifier) withNeeds(err error, a *signedToken, r *verifyOptions) error {
+	if r.purpose.rules().ignoresList { // A logout takes a token that lacks claims.
+		return err
+	}
+
 	needs := a.missingClaims()
-	if lacksAudience {
+	if !a.passesAudience(r) {
 		needs = append(needs, needAudience)
 	}
 
@@ -164,8 +168,8 @@ func (v *Verifier) withNeeds(err error, a *signedToken, lacksAudience bool) erro
 		more += problem.Also + adviceOfListStart
 	}
 
-	refusal, isRefusal := err.(*Error)
-	if !isRefusal || more == "" {
+	refusal, ok := err.(*Error)
+	if !ok || more == "" {
 		return err
 	}
 	refusal = new(*refusal)

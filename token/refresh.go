@@ -23,26 +23,24 @@ type RefreshVerifier struct{ verifier *Verifier }
 // ForRefresh returns the verifier for a refresh route. It is the equivalent of require_type=refresh at /v1/check.
 func (v *Verifier) ForRefresh() RefreshVerifier { return RefreshVerifier{v} }
 
-var refreshOptions = verifyOptions{refresh: true, inWindow: true}
-
 // Verify is [Verifier.Verify] for a refresh route.
 func (r RefreshVerifier) Verify(raw string) (*Verified, error) {
-	return r.verifier.verify(raw, refreshOptions)
+	return r.verifier.verify(raw, verifyOptions{purpose: forRefresh})
 }
 
 // VerifyFresh is [Verifier.VerifyFresh] for a refresh route.
 func (r RefreshVerifier) VerifyFresh(ctx context.Context, raw string, f Freshness) (*Verified, error) {
-	return r.verifier.verifyFresh(ctx, raw, f, refreshOptions)
+	return r.verifier.verifyFresh(ctx, raw, f, verifyOptions{purpose: forRefresh})
 }
 
 // VerifyHeld is [Verifier.VerifyHeld] for a refresh route.
 func (r RefreshVerifier) VerifyHeld(ctx context.Context, raw string, f Freshness, h Holder) (*Verified, error) {
-	return r.verifier.verifyHeld(ctx, raw, f, h, refreshOptions)
+	return r.verifier.verifyHeld(ctx, raw, f, h, forRefresh)
 }
 
 // RequireRefreshToken makes Middleware guard a refresh route. It then accepts what [RefreshVerifier] accepts.
 func RequireRefreshToken() Option {
-	return func(m *middleware) { m.options = refreshOptions }
+	return func(m *middleware) { m.purpose = forRefresh }
 }
 
 // refreshWindow returns how long after its exp the application still refreshes v.
@@ -121,12 +119,11 @@ func (v *Verified) isReplay() bool {
 // VerifyToRotate is the check of a guard's Rotate. It is that of a refresh route, but accepts a retired token, so the
 // caller must follow the plan of the rotation.Token.
 func (v *Verifier) VerifyToRotate(raw string) (*Verified, *rotation.Token, error) {
-	options := refreshOptions
-	options.allowRetired = true
-	verified, err := v.verify(raw, options)
+	verified, err := v.verify(raw, verifyOptions{purpose: forRotation})
 	if err != nil {
 		return nil, nil, err
 	}
+	verified.terms.purpose = forRefresh // A stream that repeats this check has no plan to follow.
 	return verified, verified.rotation, nil
 }
 

@@ -38,7 +38,7 @@ func (v *Verifier) reviewToken(a *signedToken) {
 }
 
 func (v *Verifier) reviewRefusal(err error, r *verifyOptions) {
-	if refusal, ok := errors.AsType[*Error](err); ok && v.config.Review != nil && !r.asOther {
+	if refusal, ok := errors.AsType[*Error](err); ok && v.config.Review != nil && r.purpose != forOtherToken {
 		v.config.Review.Refusal(refusal)
 	}
 }
