@@ -134,7 +134,7 @@ func (f *followerFeed) stats() *FollowStats {
 	return &stats
 }
 
-// outdatedReaders describes the followers and feed readers that are too old to enforce suspensions.
+// outdatedReaders describes this node's feed readers that are too old to enforce suspensions.
 func (f *followerFeed) outdatedReaders() []string {
 	if !f.enabled() {
 		return nil

@@ -19,8 +19,8 @@ import (
 // [Node.Reinstate] lifts it. Like Revoke, it waits for the acknowledgements that ack requires. The receipt's
 // IssuedBefore is the end of the suspension.
 //
-// Suspend returns the same errors as Revoke. A node that is not ready returns rescind.ErrNotReady. If a reader of the
-// feed does not enforce suspensions, Suspend succeeds and the receipt has a warning.
+// Suspend returns the same errors as Revoke. A node that is not ready returns rescind.ErrNotReady. If a reader of this
+// node's feed does not enforce suspensions, Suspend succeeds and the receipt has a warning.
 func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
 	nodeapi.NoteRevocation(ctx)
 	var receipt rescind.Receipt
@@ -63,8 +63,7 @@ type NotEnforcing struct {
 	// Members is empty, because every member enforces suspensions.
 	Members []string
 
-	// Followers describes the readers. Those that read from this node are listed individually. Those that read from
-	// another node are summarised in one entry that names that node.
+	// Followers describes the readers that read from this node. Every member and relay reports only its own.
 	Followers []string
 }
 
@@ -106,10 +105,9 @@ func (s *suspender) decide(
 	}
 	suspends := request.Kind == recordfmt.Suspend
 	if suspends && !s.state.isReady() {
-		return rescind.Receipt{}, fmt.Errorf("%w: this node does not know yet whether all feed readers enforce suspensions",
+		return rescind.Receipt{}, fmt.Errorf("%w: this node may not hold the latest decision about the subject yet",
 			rescind.ErrNotReady)
 	}
-	outdated := s.outdatedNodes()
 	repeat := !suspends && s.set.Decision(request.Subject).Kind == recordfmt.Lift
 	if repeat {
 		// The first reinstatement updates the suspension's records, but a repeat finds no suspension and adds a record.
@@ -125,37 +123,22 @@ func (s *suspender) decide(
 		return s.writer.submit(ctx, r, submission{start: start, issuer: issuer, ack: ack})
 	}
 	receipt, err := s.replica.Decide(request, ack, s.state.now(), submit)
-	if suspends && len(outdated.Followers) > 0 {
+	if outdated := s.feed.outdatedReaders(); suspends && len(outdated) > 0 {
 		receipt.Warnings = append(receipt.Warnings, fmt.Sprintf("Some feed readers are too old to enforce "+
 			"suspensions, and accept the tokens that the subject gets from now on. Upgrade %s.",
-			listNames(outdated.Followers)))
+			listNames(outdated)))
 	}
 	return receipt, err
-}
-
-// outdatedNodes returns the readers that are too old to enforce suspensions.
-func (s *suspender) outdatedNodes() (found NotEnforcing) {
-	found.Followers = s.feed.outdatedReaders()
-	v := s.state.latest()
-	if v == nil {
-		return found
-	}
-	for _, m := range v.Members {
-		if m.FeedsOutdated && !s.state.hasLeftForGood(m) {
-			found.Followers = append(found.Followers, "feed readers of the member "+m.Name)
-		}
-	}
-	return found
 }
 
 // notEnforcing returns the readers that are too old to enforce suspensions. It returns nil if there are none, or if no
 // subject is currently suspended.
 func (s *suspender) notEnforcing() *NotEnforcing {
-	found := s.outdatedNodes()
-	if len(found.Followers) == 0 || !s.set.AnySuspended(s.state.nowMillis()) {
+	outdated := s.feed.outdatedReaders()
+	if len(outdated) == 0 || !s.set.AnySuspended(s.state.nowMillis()) {
 		return nil
 	}
-	return &found
+	return &NotEnforcing{Followers: outdated}
 }
 
 // listNames joins the first five names for use in a message, and counts the rest.

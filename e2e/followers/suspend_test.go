@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,9 +37,11 @@ func TestSuspendThroughARelay(t *testing.T) {
 	closed := make(chan struct{})
 	defer pod.WatchToken(later, func() { close(closed) })()
 
-	// A reader below a relay of one member is reported by the other member.
-	feed, _ := relay.Feed()
-	feed.NoteOutdated("a reader", time.Now().Add(time.Hour))
+	// Each node reports only its own feed readers.
+	relayFeed, _ := relay.Feed()
+	relayFeed.NoteOutdated("the relay's reader", time.Now().Add(time.Hour))
+	memberFeed, _ := nodes[0].Feed()
+	memberFeed.NoteOutdated("the member's reader", time.Now().Add(time.Hour))
 	timed := suspendU
 	timed.Until = time.Now().Add(time.Hour).Truncate(time.Second)
 	receipt, err := pod.Suspend(patient(t), timed, rescind.AckAll)
@@ -54,11 +57,18 @@ func TestSuspendThroughARelay(t *testing.T) {
 	if err := nodes[0].Consume(patient(t), later, rescind.Available); !errors.Is(err, rescind.ErrRevoked) {
 		t.Errorf("a one-time token of the suspended subject: %v", err)
 	}
-	fixtures.Eventually(t, "the other member reports the reader", func() bool {
-		return nodes[1].Status().NotEnforcing != nil
-	})
+	if found := relay.Status().NotEnforcing; !slices.Equal(found, []string{"the relay's reader"}) {
+		t.Errorf("the relay reports %q, want its own reader", found)
+	}
+	found := nodes[0].Status().NotEnforcing
+	if found == nil || !slices.Equal(found.Followers, []string{"the member's reader"}) {
+		t.Errorf("the relay's parent reports %+v, want its own reader", found)
+	}
+	if found := nodes[1].Status().NotEnforcing; found != nil {
+		t.Errorf("a member without feed readers reports %+v", found)
+	}
 	receipt, err = pod.Suspend(patient(t), suspendU, rescind.AckAll)
-	if err != nil || !strings.Contains(strings.Join(receipt.Warnings, " "), "of the relay relay") {
+	if err != nil || !strings.Contains(strings.Join(receipt.Warnings, " "), "Upgrade the member's reader.") {
 		t.Errorf("warnings %q, %v", receipt.Warnings, err)
 	}
 
@@ -72,7 +82,7 @@ func TestSuspendThroughARelay(t *testing.T) {
 			t.Errorf("node %d: the last token of the suspension is %v", i, v)
 		}
 	}
-	if found := nodes[1].Status().NotEnforcing; found != nil {
+	if found := nodes[0].Status().NotEnforcing; found != nil {
 		t.Errorf("nobody is suspended, and the member reports %+v", found)
 	}
 }
