@@ -270,6 +270,24 @@ func TestTheLastPlaceOfThePoolStaysFreeDuringAFreeze(t *testing.T) {
 	})
 }
 
+func TestASilenceBeginsBeforeTheConnectionIsGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, p := newFreezable(t)
+		server.answerAsFormer = func(ctx context.Context) error {
+			<-ctx.Done()
+			if p.shared.logins.silence.Load() == nil {
+				t.Error("the statement is cancelled before the silence has begun")
+			}
+			return ctx.Err()
+		}
+
+		server.freeze()
+		if err := ping(t.Context(), p, new(patience)); !errors.Is(err, ErrNoAnswer) {
+			t.Errorf("got %v, want ErrNoAnswer", err)
+		}
+	})
+}
+
 // A proxy that is full lets further logins hang, while its connections work.
 func TestACrowdedPoolIsUsedIfOnlyLoginsHang(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
