@@ -26,7 +26,7 @@ func (m *catchUp) noteRead(core *gossip.Core) {
 	for o, at := range positions {
 		held[gossip.Origin(o)] = at
 	}
-	core.SharedLog().Vouch(steady(), asOf, held)
+	core.SharedLog().ReportRead(steady(), asOf, held)
 }
 
 func (m *catchUp) decideWithLog(core *gossip.Core, v *view) ([]Reason, bool) {

@@ -301,7 +301,7 @@ func (d *dynamicMembership) snapshotInstalled(time.Duration, rescind.Millis, map
 func (d *dynamicMembership) needsAdvance() bool { return !d.core.readiness.hasCaughtUp() }
 
 func (d *dynamicMembership) tick(now time.Duration) {
-	if d.core.quiet.isQuiet {
+	if d.core.isQuiet() {
 		d.cluster.postpone()
 	} else if d.isSynced() {
 		d.cluster.tick(now, d.core.cfg.Origin, d.peers.all())

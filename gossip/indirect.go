@@ -87,7 +87,7 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 		h.core.refused.Numbers++
 	}
 	if v.Counts && reporter.admission.isAdmitted() && reporter.hasEchoed() {
-		p.admission.vouch()
+		p.admission.noteReport()
 	}
 }
 
@@ -116,7 +116,7 @@ func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry
 	}
 	p.admission.chargeIntroduction(reporter)
 	p.liveness = presumedAlive(now)
-	h.core.vouchIfLogged(now, p)
+	h.core.markReadIfLogged(now, p)
 	return p
 }
 

@@ -110,7 +110,7 @@ func (a *authenticator) batchMACs(b *Batch) (macs []uint64) {
 	}
 	hash := a.hasher.Sum(a.self, a.epoch, b)
 	for _, p := range a.peers.all() {
-		if (p.admission.isAdmitted() || p.admission.isVouchedFor()) && !p.hasLeft() && a.macKey(p) != nil {
+		if (p.admission.isAdmitted() || p.admission.isReportedAsMember()) && !p.hasLeft() && a.macKey(p) != nil {
 			macs = append(macs, p.keys.mac.BatchMAC(hash))
 		}
 	}

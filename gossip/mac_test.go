@@ -113,7 +113,7 @@ func TestAnOvertakenBatchWithoutAMACIsNoForgery(t *testing.T) {
 // A writer can tell a peer that it counts as a member before the peer's echo has admitted it.
 func TestAFirstBatchBeforeTheAdmissionIsNoForgery(t *testing.T) {
 	for why, count := range map[string]func(writer, receiver *peer){
-		"another member vouches": func(_, receiver *peer) { receiver.admission.vouch() },
+		"another member reports it": func(_, receiver *peer) { receiver.admission.noteReport() },
 		"both use the shared log": func(writer, receiver *peer) {
 			writer.current.stream.joinSharedLog()
 			receiver.current.stream.joinSharedLog()

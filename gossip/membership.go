@@ -17,6 +17,7 @@ import (
 // The exported methods that apply to a single kind of membership ask which implementation they have. So does the
 // heartbeater, because only the dynamic kinds have a vectorAdvertiser, and close the ackGate when a peer leaves.
 // Several other parts of the protocol ask whether Config.Memory is set, chiefly the pace of heartbeats (pace.go).
+//
 // The methods of the interface are grouped by their caller.
 type membership interface {
 	admissionPolicy

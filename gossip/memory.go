@@ -36,7 +36,7 @@ const Always = recordfmt.Always
 //
 // A node counts as caught up if and only if it has a start time. The start time moves forward in only one case:
 // this node's list descends from a store that has missed a running list, and this node then copies the running list.
-// See coldstart.go.
+// See takeover_coldstart.go.
 type memoryMembership struct {
 	*dynamicMembership
 
@@ -56,6 +56,7 @@ type memoryMembership struct {
 
 	bound    stalenessBound // The latest known result of the method staleness.
 	handedOn uint64         // A peer has acknowledged this node's records up to this sequence number.
+	repeated uint64         // The sequence number of the record that repeatLastRecord has sent last.
 
 	// absentAt is when this node was last frozen or in a minority. It is 0 once this node has caught up with the
 	// majority. runningAt is the time of the last finished Tick.
@@ -128,6 +129,18 @@ func (m *memoryMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 func (m *memoryMembership) observeAck(_ *peer, seq uint64, _ *MemberConfig) bool {
 	m.handedOn = max(m.handedOn, seq)
 	return true
+}
+
+// repeatLastRecord broadcasts this node's last record a second time; see Core.RequestAcks.
+func (m *memoryMembership) repeatLastRecord() {
+	own := &m.core.own
+	if own.received <= m.repeated {
+		return
+	}
+	if records, _ := own.slice(own.received, own.received); len(records) > 0 {
+		m.repeated = own.received
+		m.core.out.broadcastBatch(&Batch{First: own.received, Head: own.head, Records: records})
+	}
 }
 
 func (m *memoryMembership) snapshotInstalled(

@@ -123,7 +123,7 @@ func (m *mixedCluster) survey(n mixedNode) Survey {
 
 func (m *mixedCluster) work(n mixedNode) {
 	w := n.Ready(m.now)
-	for _, record := range slices.Concat(w.Apply, w.Heal) {
+	for _, record := range slices.Concat(w.Apply, w.Missing) {
 		n.set.Merge(record)
 	}
 	for _, out := range w.Send {

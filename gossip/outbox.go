@@ -104,7 +104,7 @@ func (o *outbox) applyShared(records []rescind.Record) {
 
 // addMissing queues records that anti-entropy found to be missing on this node.
 func (o *outbox) addMissing(records []rescind.Record) {
-	o.pending.Heal = append(o.pending.Heal, records...)
+	o.pending.Missing = append(o.pending.Missing, records...)
 }
 
 // reportAck reports to the caller that a peer has committed records of this node.

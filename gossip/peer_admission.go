@@ -4,11 +4,11 @@ package gossip
 const maxIntroduced = 256
 
 // admission records the evidence that a peer is a real member, and not an origin that another node invented. Evidence
-// is never withdrawn: once admitted or vouched is true, it stays true. admission also counts the nodes that the peer
+// is never withdrawn: once admitted or reported is true, it stays true. admission also counts the nodes that the peer
 // has introduced, so that a faulty peer cannot fill the peer table with invented origins.
 type admission struct {
 	admitted bool // the peer has echoed a heartbeat of this node, or was loaded from storage
-	vouched  bool // another peer, itself admitted, has reported this peer as a member
+	reported bool // another peer, itself admitted, has reported this peer as a member
 
 	introducer Origin // the peer whose indirect report added this peer to the table, or 0
 	introduced int    // how many peers in the table come from this peer's reports; from 0 to maxIntroduced
@@ -20,12 +20,12 @@ func (a *admission) admit() (first bool) {
 	return first
 }
 
-// vouch records that another peer, which is itself admitted, has reported this peer as a member.
-func (a *admission) vouch() { a.vouched = true }
+// noteReport records that another peer, which is itself admitted, has reported this peer as a member.
+func (a *admission) noteReport() { a.reported = true }
 
 func (a *admission) isAdmitted() bool { return a.admitted }
 
-func (a *admission) isVouchedFor() bool { return a.vouched }
+func (a *admission) isReportedAsMember() bool { return a.reported }
 
 // mayIntroduce reports whether the peer's reports may add another unknown node to the peer table.
 func (a *admission) mayIntroduce() bool { return a.introduced < maxIntroduced }

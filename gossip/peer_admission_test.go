@@ -4,7 +4,7 @@ import "testing"
 
 func TestPeerIsAdmittedOnce(t *testing.T) {
 	var a admission
-	if a.vouch(); a.isAdmitted() {
+	if a.noteReport(); a.isAdmitted() {
 		t.Error("another peer's word admitted the peer")
 	}
 	if first, second := a.admit(), a.admit(); !first || second || !a.isAdmitted() {

@@ -1,7 +1,7 @@
 package gossip
 
 // This file states the rules that comments, the simulator and the model cite by label, and the protocol's known limits.
-// Every other rule is in the comment of the type that applies it; doc.go has the map.
+// Every other rule is in the comment of the type that applies it; doc.go lists the files.
 //
 // # Watermarks (vector.go)
 //

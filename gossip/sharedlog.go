@@ -11,11 +11,22 @@ import (
 
 // The nodes of a cluster may share one durable log, to which each node writes the records that it accepts. A node reads
 // the shared log in addition to receiving messages. The code that drives the Core does the reading: it merges the log's
-// records into the revocation set, and reports its progress by calling Vouch.
+// records into the revocation set, and reports its progress by calling ReportRead.
 //
 // If a peer writes to the shared log, this node does not commit that peer's records. This node acknowledges those
 // records as soon as they are in memory. That is safe because a client that waits for the acknowledgement also waits
 // for the write to the log.
+
+// sharedLogState is what the caller has reported about the shared log. It is zero for a node without one.
+type sharedLogState struct {
+	// readAsOf is the argument asOf of the latest call of ReportRead.
+	readAsOf time.Duration
+
+	// The other fields are set only if the shared log is a database.
+	database    fleet.Replica       // the argument of SetDatabase
+	positions   map[Origin]Position // the argument of the latest call of ReportRead
+	outageSince time.Duration       // the argument of SetOutage
+}
 
 // SharedLog is the part of a Core that serves nodes which share one durable log, in a database or in JetStream.
 type SharedLog struct{ core *Core }
@@ -23,8 +34,8 @@ type SharedLog struct{ core *Core }
 // SharedLog returns the part of c that serves a shared log.
 func (c *Core) SharedLog() SharedLog { return SharedLog{core: c} }
 
-// Vouch reports how far the caller has read the log that the nodes share. For each origin in the positions map, the
-// caller asserts three things:
+// ReportRead notifies the Core of how far the caller has read the log that the nodes share. For each origin in the
+// positions map, the caller asserts three things:
 //
 //   - The origin writes its records to the shared log.
 //   - The caller's revocation set holds the origin's records up to the given position.
@@ -33,23 +44,23 @@ func (c *Core) SharedLog() SharedLog { return SharedLog{core: c} }
 // An origin may be known to this node only from the log. This node still tracks its position, so that it does not
 // download a snapshot when a peer mentions that origin's records. Such an origin is not listed as a member. This node
 // need not wait for its heartbeats, because every record that it acknowledges is in the log.
-func (l SharedLog) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
+func (l SharedLog) ReportRead(now, asOf time.Duration, positions map[Origin]Position) {
 	c := l.core
-	c.loggedAsOf = asOf
+	c.sharedLog.readAsOf = asOf
 
 	// With a database, the positions are kept for the peers that this node meets later, and for the writers that wait
 	// for this node's acknowledgement.
 	if c.hasDatabase() {
-		c.logged = positions
-		c.answerer.noteRead(now)
+		c.sharedLog.positions = positions
+		c.fleet.answerer.noteRead(now)
 		for _, p := range c.peers.all() {
-			c.vouchIfLogged(now, p)
+			c.markReadIfLogged(now, p)
 		}
 	}
 
 	// A quiet node is a replica of a large fleet that has stopped its heartbeats, and relies on the database alone. It
-	// keeps its peer table empty, so that its cost does not grow with the fleet. c.logged has the positions meanwhile.
-	if !c.quiet.isQuiet {
+	// keeps its peer table empty, so that its cost does not grow with the fleet.
+	if !c.isQuiet() {
 		c.trackLogged(now, positions)
 	}
 	c.progress(now)
@@ -57,30 +68,32 @@ func (l SharedLog) Vouch(now, asOf time.Duration, positions map[Origin]Position)
 
 // hasDatabase reports whether the shared log is an SQL database, in which the running replicas also register. It is
 // false for any other shared log, such as a JetStream stream.
-func (c *Core) hasDatabase() bool { return c.database != nil }
+func (c *Core) hasDatabase() bool { return c.sharedLog.database != nil }
 
-// inLargeFleet reports whether this node is a replica of a large fleet.
-func (c *Core) inLargeFleet() bool { return c.hasDatabase() && c.database.IsLarge() }
-
-// SetDatabase tells the Core that the shared log is a database, in which r is registered.
-func (l SharedLog) SetDatabase(r fleet.Replica) { l.core.database = r }
+// SetDatabase notifies the Core that the shared log is a database, in which r is registered. The caller must call it
+// before any other input.
+func (l SharedLog) SetDatabase(r fleet.Replica) {
+	c := l.core
+	c.sharedLog.database = r
+	c.fleet = newFleetMode(c)
+}
 
 // isRegistered reports whether this node has a database, and p is registered in it.
 func (c *Core) isRegistered(p *peer) bool {
-	return c.hasDatabase() && c.database.IsRegistered(uint64(p.origin))
+	return c.hasDatabase() && c.sharedLog.database.IsRegistered(uint64(p.origin))
 }
 
 func (c *Core) sharesDatabaseWith(p *peer) bool { return p.usesSharedLog() && c.hasDatabase() }
 
-// vouchIfLogged applies the latest call of Vouch to p, if this node has a database and p writes to it. It is also
-// called for each new peer. This node would otherwise fetch that peer's records, and append them to the log again.
-func (c *Core) vouchIfLogged(now time.Duration, p *peer) {
-	at, isLogged := c.logged[p.origin]
+// markReadIfLogged applies the latest call of ReportRead to p, if this node has a database and p writes to it. It is
+// also called for each new peer. This node would otherwise fetch that peer's records, and append them to the log again.
+func (c *Core) markReadIfLogged(now time.Duration, p *peer) {
+	at, isLogged := c.sharedLog.positions[p.origin]
 	switch {
 	case isLogged:
-		c.vouchFor(now, p, at)
+		c.markRead(now, p, at)
 	case c.isRegistered(p): // The peer writes to the log, but this node has read none of its records there yet.
-		c.vouchFor(now, p, Position{Epoch: c.cfg.Epoch}) // All replicas with a database have the same epoch.
+		c.markRead(now, p, Position{Epoch: c.cfg.Epoch}) // All replicas with a database have the same epoch.
 	}
 }
 
@@ -101,17 +114,18 @@ func (c *Core) trackLogged(now time.Duration, positions map[Origin]Position) {
 				continue
 			}
 		}
-		c.vouchFor(now, p, positions[o])
+		c.markRead(now, p, positions[o])
 	}
 }
 
-func (c *Core) vouchFor(now time.Duration, p *peer, at Position) {
+// markRead notes that the caller has read p's records in the shared log, up to the position at.
+func (c *Core) markRead(now time.Duration, p *peer, at Position) {
 	c.learn(now, p, VectorEntry{Origin: p.origin, At: at, Based: true})
 	if p.epoch() != at.Epoch {
 		return // The position is not in the epoch that this node knows for the origin.
 	}
 	p.current.stream.joinSharedLog()
-	p.bound.advance(c.loggedAsOf)
+	p.bound.advance(c.sharedLog.readAsOf)
 }
 
 // acknowledgeSharedLog marks the records received from writers of the shared log as durable, and acknowledges them.
@@ -120,5 +134,41 @@ func (c *Core) acknowledgeSharedLog() {
 		if at, mustAck := p.watermarks.commitToSharedLog(); mustAck {
 			c.acknowledge(p, at)
 		}
+	}
+}
+
+// OutageReport is a peer's latest report that it cannot read the database. A replica puts such a report into its
+// heartbeats. The caller collects the reports, and goes on answering checks while all replicas give one. The times are
+// on this node's clock.
+type OutageReport struct {
+	AsOf   time.Duration // The peer reported after this time, and this node holds all that the peer had written by then.
+	ReadBy time.Duration // The peer's latest complete read had begun by this time.
+}
+
+// SetOutage makes the heartbeats report that this node has not read the database since the time readAt. 0 ends that.
+// A replica of a large fleet exchanges heartbeats meanwhile, but only with the replicas that report the same.
+func (l SharedLog) SetOutage(readAt time.Duration) {
+	c := l.core
+	if readAt != 0 && c.sharedLog.outageSince == 0 {
+		c.heartbeats.sendBy(c.tickedAt)
+	}
+	c.sharedLog.outageSince = readAt
+}
+
+// OutageOf returns the latest report of the peer o, or the zero value.
+func (l SharedLog) OutageOf(o Origin) OutageReport {
+	p := l.core.peers.get(o)
+	if p == nil {
+		return OutageReport{}
+	}
+	report := p.current.outage
+	report.AsOf = min(report.AsOf, p.bound.asOf)
+	return report
+}
+
+// noteOutage takes the report in b, if there is one. Only an echo proves when the peer made it.
+func (p *peer) noteOutage(now time.Duration, b receivedHeartbeat) {
+	if length, isReported := b.Heartbeat.Outage(); isReported && b.echoed {
+		p.current.outage = OutageReport{AsOf: b.sent, ReadBy: now - length}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/protocol/fleet"
 )
 
 func TestHeartbeatsSlowDownOnlyAmongWritersOfTheSharedLog(t *testing.T) {
@@ -31,7 +32,7 @@ func TestHeartbeatsSlowDownOnlyAmongWritersOfTheSharedLog(t *testing.T) {
 				positions[o] = pos(1, 0)
 			}
 		}
-		c.SharedLog().Vouch(now, now, positions)
+		c.SharedLog().ReportRead(now, now, positions)
 		c.Tick(now, 0)
 		if slows := c.heartbeats.pace.slowdown > 0; slows != tt.slows {
 			t.Errorf("%s: the heartbeats slow down: %t, want %t", tt.name, slows, tt.slows)
@@ -41,9 +42,9 @@ func TestHeartbeatsSlowDownOnlyAmongWritersOfTheSharedLog(t *testing.T) {
 
 // The records of a peer that writes to the shared log are acknowledged at once and never committed. The records of
 // other peers are committed.
-func TestVouch(t *testing.T) {
+func TestReportRead(t *testing.T) {
 	c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Minute}, 0, 0)
-	c.SharedLog().Vouch(time.Second, 900*time.Millisecond, map[Origin]Position{1: pos(5, 3), 2: pos(20, 9)})
+	c.SharedLog().ReportRead(time.Second, 900*time.Millisecond, map[Origin]Position{1: pos(5, 3), 2: pos(20, 9)})
 	if h := heldOf(t, c, 1); !h.Covers(pos(5, 3)) || h.Covers(pos(5, 4)) {
 		t.Errorf("held after the log was read: %+v", h)
 	}
@@ -72,7 +73,7 @@ func TestVouch(t *testing.T) {
 	if asOf, known := c.Staleness(now); !known || asOf != 900*time.Millisecond {
 		t.Errorf("staleness as of %v, %v; the log was read as of 900ms", asOf, known)
 	}
-	c.SharedLog().Vouch(now, now-time.Second, map[Origin]Position{1: pos(5, 5)})
+	c.SharedLog().ReportRead(now, now-time.Second, map[Origin]Position{1: pos(5, 5)})
 	if asOf, known := c.Staleness(now); !known || asOf != now-time.Second {
 		t.Errorf("staleness as of %v, %v; the log was read a second ago", asOf, known)
 	}
@@ -94,7 +95,7 @@ func TestVouch(t *testing.T) {
 	now += 2 * gather
 	c.Step(now, Message{From: 1, Epoch: 6, Body: &Heartbeat{N: 1}})
 	c.Step(now, Message{From: 1, Epoch: 6, Body: &Batch{First: 1, Head: 1, Records: make([]rescind.Record, 1)}})
-	c.SharedLog().Vouch(now, now, map[Origin]Position{1: pos(5, 9)})
+	c.SharedLog().ReportRead(now, now, map[Origin]Position{1: pos(5, 9)})
 	c.Ready(now)
 	if r := c.Ready(now + gather); r.Commit == nil || len(r.Commit.Records) != 1 {
 		t.Errorf("a record of a later epoch: commit %+v", r.Commit)
@@ -102,14 +103,14 @@ func TestVouch(t *testing.T) {
 }
 
 // Records that the shared log supplies need no repair.
-func TestVouchFillsGaps(t *testing.T) {
+func TestReportReadFillsGaps(t *testing.T) {
 	c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Minute}, 0, 0)
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Name: "one", Head: 9}})
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Batch{First: 8, Head: 9, Records: make([]rescind.Record, 2)}})
 	if m := c.Members(0); len(m) != 1 || m[0].Behind != 9 {
 		t.Fatalf("members %+v", m)
 	}
-	c.SharedLog().Vouch(0, 0, map[Origin]Position{1: pos(5, 7)})
+	c.SharedLog().ReportRead(0, 0, map[Origin]Position{1: pos(5, 7)})
 	if m := c.Members(0); m[0].Behind != 0 {
 		t.Errorf("members %+v", m)
 	}
@@ -117,7 +118,7 @@ func TestVouchFillsGaps(t *testing.T) {
 
 // Only a bounded number of former origins is remembered, and a forgotten origin does not return with each read of the
 // log.
-func TestVouchForMany(t *testing.T) {
+func TestReportReadOfManyOrigins(t *testing.T) {
 	c := New(Config{Origin: 2000, Epoch: 20, ForgetAfter: time.Minute}, 0, 0)
 	dead := map[Origin]Position{}
 	for o := range Origin(300) {
@@ -125,7 +126,7 @@ func TestVouchForMany(t *testing.T) {
 	}
 	forgotten := 0
 	for now := time.Duration(0); now < time.Minute; now += time.Second {
-		c.SharedLog().Vouch(now, now, dead)
+		c.SharedLog().ReportRead(now, now, dead)
 		c.Tick(now, 0)
 		r := c.Ready(now)
 		if r.Commit != nil {
@@ -142,7 +143,7 @@ func TestVouchForMany(t *testing.T) {
 func TestOriginKnownOnlyFromTheLogLeavesByReport(t *testing.T) {
 	for _, isMet := range []bool{false, true} {
 		c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Hour}, 0, 0)
-		c.SharedLog().Vouch(0, 0, map[Origin]Position{1: pos(5, 3)})
+		c.SharedLog().ReportRead(0, 0, map[Origin]Position{1: pos(5, 3)})
 		if isMet {
 			c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Name: "one", Head: 3}})
 		}
@@ -151,5 +152,41 @@ func TestOriginKnownOnlyFromTheLogLeavesByReport(t *testing.T) {
 		if hasLeft := c.peers.get(1).hasLeft(); hasLeft == isMet {
 			t.Errorf("the origin was met: %v; it has left: %v", isMet, hasLeft)
 		}
+	}
+}
+
+func TestOnlyARegisteredPeerCountsAsAWriterBeforeItsFirstRow(t *testing.T) {
+	const peer = 2
+	for name, c := range map[string]struct {
+		database   fleet.Replica
+		wantCommit bool
+	}{
+		"registered":     {database: largeFleet{registered: map[Origin]bool{peer: true}}},
+		"not registered": {database: largeFleet{}, wantCommit: true},
+		"no database":    {wantCommit: true},
+	} {
+		core := New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Minute}, 0, 0)
+		if c.database != nil {
+			core.SharedLog().SetDatabase(c.database)
+		}
+		now := time.Second
+		core.SharedLog().ReportRead(now, now, nil)
+		core.Step(now, Message{From: peer, Epoch: 1, Body: &Heartbeat{N: 1}})
+		core.peers.get(peer).admission.admit() // as if the peer had echoed this node
+		core.Step(now, Message{From: peer, Epoch: 1, Body: &Batch{First: 1, Head: 1, Records: numbered(0, 1)}})
+		core.Ready(now)
+
+		commit := core.Ready(now + gather).Commit
+		if isCommitted := commit != nil && len(commit.Records) > 0; isCommitted != c.wantCommit {
+			t.Errorf("%s: the node commits the peer's record: %t, want %t", name, isCommitted, c.wantCommit)
+		}
+	}
+}
+
+// A replica may be registered in the database, although it has never been a peer.
+func TestAnUnknownReplicaHasReportedNoOutage(t *testing.T) {
+	a, _ := twoWithKeys(t)
+	if report := a.SharedLog().OutageOf(12345); report != (OutageReport{}) {
+		t.Errorf("the report is %+v, want none", report)
 	}
 }

@@ -54,8 +54,8 @@ type storeMembership struct {
 	// refused is the start time that was refused last, or 0.
 	refused rescind.Millis
 
-	// coldStartAt is the cold start of this node's list; see coldstart.go. It is 0 while this node is starting, and if
-	// the list began in memory. Read it with the method coldStart.
+	// coldStartAt is the cold start of this node's list; see takeover_coldstart.go. It is 0 while this node is
+	// starting, and if the list began in memory. Read it with the method coldStart.
 	coldStartAt rescind.Millis
 }
 
@@ -302,4 +302,58 @@ func (s *storeMembership) prune(now time.Duration) {
 		}
 	}
 	s.dynamicMembership.prune(now)
+}
+
+// StoreWait says why a starting node with storage must not become ready, whatever its storage holds.
+type StoreWait uint8
+
+// These are the reasons to wait.
+const (
+	WaitsForNothing     StoreWait = iota
+	WaitsForOtherStore            // A node in memory is running that this node cannot join; see [MemoryList.OtherStore].
+	WaitsForSettledList           // The nodes in memory have no list yet, or its start time may still change.
+	WaitsForCopy                  // This node is copying the list.
+	WaitsForLostList              // The nodes in memory vanished before this node had their list.
+	WaitsForSearch                // Store.MayStartEmpty is false.
+)
+
+// StoreWait returns what a starting node with Config.Store waits for.
+func (l MemoryList) StoreWait(now time.Duration) StoreWait {
+	if s, ok := l.core.membership.(*storeMembership); ok {
+		return s.wait(now)
+	}
+	return l.core.waitWithoutList(now)
+}
+
+func (s *storeMembership) wait(now time.Duration) StoreWait {
+	if !s.isStarting() {
+		return WaitsForNothing
+	}
+	wait := s.core.waitWithoutList(now)
+	switch {
+	case wait == WaitsForOtherStore:
+	case s.target != 0:
+		return WaitsForCopy
+	case slices.ContainsFunc(s.peers.all(), func(p *peer) bool { return p.alive(now) && p.isInMemory() }):
+		return WaitsForSettledList
+	}
+	return wait
+}
+
+// waitWithoutList returns what a node waits for while it has no list in memory to copy.
+func (c *Core) waitWithoutList(now time.Duration) StoreWait {
+	isRunning := func(p *peer) bool { return p.alive(now) && p.isSynced() }
+	switch store := c.cfg.Store; {
+	case store == nil:
+	case c.otherStore.holdsList(now):
+		return WaitsForOtherStore
+	case !store.New && c.cfg.Members != nil, slices.ContainsFunc(c.peers.all(), isRunning):
+	case c.otherStore.isRecent(now):
+		return WaitsForOtherStore
+	case c.otherStore.hasMetMemory:
+		return WaitsForLostList
+	case store.MayStartEmpty != nil && !store.MayStartEmpty():
+		return WaitsForSearch
+	}
+	return WaitsForNothing
 }

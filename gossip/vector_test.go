@@ -80,7 +80,7 @@ func TestVectorNeverGoesBack(t *testing.T) {
 			c = New(cfg, time.Second, 0)
 		}
 		c.Step(time.Second, Message{From: 1, Epoch: 6, Body: &Heartbeat{N: 1, Previous: pos(5, 3)}})
-		if h := heldOf(t, c, 1); !h.Says(pos(5, 3)) {
+		if h := heldOf(t, c, 1); h.Entry.Before(pos(5, 3)) {
 			t.Errorf("restart %v: says %+v", restart, h)
 		}
 		commit, _ := committed(c, 5*time.Second)

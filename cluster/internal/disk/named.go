@@ -45,7 +45,7 @@ func (m *namedDisks) Start(cfg gossip.Config) (*gossip.Core, error) {
 		return nil, err
 	}
 	if stored == nil {
-		members.Holds = len(cfg.Watermarks) > 0 || m.member.Len() > 0 || cfg.Previous.Seq > 0
+		members.HasDynamicRecords = len(cfg.Watermarks) > 0 || m.member.Len() > 0 || cfg.Previous.Seq > 0
 	} else if members.State, err = gossip.DecodeMemberConfigState(stored); err != nil {
 		return nil, err
 	}

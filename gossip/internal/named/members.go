@@ -70,8 +70,9 @@ func (m *Members) MemberConfig() *wire.MemberConfig {
 	stored := &m.state.persisted
 	r := &wire.MemberConfig{
 		Cluster: stored.Cluster, List: stored.List, Caught: stored.Caught,
-		Intact: stored.Intact && m.state.pending.Intact, Cleared: m.rollback.isPassDurable(), Before: stored.Opened,
-		Bootstrap: m.recovery.mayBootstrap(), Number: stored.Number, Vote: stored.Vote, Skipped: stored.Skipped,
+		Intact: stored.Intact && m.state.pending.Intact, Cleared: m.rollback.isPassDurable(),
+		HasDynamicRecords: stored.HasDynamicRecords,
+		Bootstrap:         m.recovery.mayBootstrap(), Number: stored.Number, Vote: stored.Vote, Skipped: stored.Skipped,
 	}
 	for _, name := range quorum.New(stored.Names, stored.Before).Names() {
 		p := m.roster.peerNamed(name)

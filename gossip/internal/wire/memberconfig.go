@@ -44,8 +44,10 @@ type MemberConfig struct {
 	Intact bool
 	// Cleared is set once enough peers have verified that the sender's data directory was not rolled back to an old copy.
 	// They must verify this again after every start of the sender.
-	Cleared   bool
-	Before    bool   // The sender's data directory holds data from before the cluster had a fixed member list.
+	Cleared bool
+	// HasDynamicRecords is set if the sender's data directory has records that were stored under dynamic membership.
+	HasDynamicRecords bool
+
 	Bootstrap bool   // The sender may bootstrap the cluster with a majority instead of all members.
 	Number    uint64 // the number of the sender's incarnation, or 0 if it has none yet
 	Vote      Origin // the node for which the sender voted to bootstrap the cluster, or 0
@@ -109,7 +111,9 @@ func appendMemberConfig(b []byte, r *MemberConfig) []byte {
 	}
 	b = append(append(b, 1), r.Cluster[:]...)
 	b = binary.AppendUvarint(b, r.List)
-	b = appendBool(appendBool(appendBool(appendBool(appendBool(b, r.Caught), r.Intact), r.Cleared), r.Before), r.Bootstrap)
+	for _, flag := range [...]bool{r.Caught, r.Intact, r.Cleared, r.HasDynamicRecords, r.Bootstrap} {
+		b = appendBool(b, flag)
+	}
 	b = binary.AppendUvarint(b, r.Number)
 	b = binary.BigEndian.AppendUint64(b, cmp.Or(r.Skipped, uint64(r.Vote)))
 	b = append(b, byte(len(r.Entries)))
@@ -132,7 +136,7 @@ func (r *reader) memberConfig() *MemberConfig {
 	m.Caught = r.Bool()
 	m.Intact = r.Bool()
 	m.Cleared = r.Bool()
-	m.Before = r.Bool()
+	m.HasDynamicRecords = r.Bool()
 	m.Bootstrap = r.Bool()
 	m.Number = r.Uvarint()
 	if m.Vote = r.origin(); uint64(m.Vote) < m.List {

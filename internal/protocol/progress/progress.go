@@ -47,7 +47,8 @@ type Stream struct {
 	// the node holds all of those epochs but does not know where they end.
 	Past Position
 
-	// Entry is the origin's entry in the node's version vector, including progress that is not durable yet.
+	// Entry is the origin's entry in the node's version vector, including progress that is not durable yet. It never
+	// decreases, whereas the result of Covers can become false again if the origin reveals older records.
 	Entry Position
 }
 
@@ -62,8 +63,3 @@ func (s Stream) Covers(p Position) bool {
 		return s.Based && s.Past == Position{} || !s.Past.Before(p)
 	}
 }
-
-// Says reports whether the origin's entry in the node's version vector has reached p. Once true, the result stays true
-// for later values of Stream. Covers, in contrast, can become false again if the origin reveals older records that the
-// node lacks.
-func (s Stream) Says(p Position) bool { return !s.Entry.Before(p) }

@@ -185,7 +185,7 @@ func (r *replica) vouch() {
 	for origin, at := range held {
 		positions[gossip.Origin(origin)] = at
 	}
-	r.core.SharedLog().Vouch(r.cfg.Steady(), asOf, positions)
+	r.core.SharedLog().ReportRead(r.cfg.Steady(), asOf, positions)
 }
 
 func (r *replica) store(ctx context.Context, commit *gossip.Commit) {

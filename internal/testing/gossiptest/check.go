@@ -82,7 +82,7 @@ func (s *Sim) checkVector(n *node) error {
 				s.now, n.index, at, i, n.disk.watermarks[s.nodes[i].origin])
 		}
 		for _, h := range held {
-			if h.Origin == s.nodes[i].origin && !h.Says(at) {
+			if h.Origin == s.nodes[i].origin && h.Entry.Before(at) {
 				return fmt.Errorf("at %v: n%d acknowledged %v of n%d and says that it holds %+v", s.now, n.index, at, i, h)
 			}
 		}

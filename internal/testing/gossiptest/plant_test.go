@@ -17,7 +17,7 @@ var plant = flag.Bool("sim.plant", false, "inject bugs and check that the tests 
 var namedBugs = []bug{
 	{"no W1", "gossip/peer_watermarks.go", "if w.current.hasPriorEpochs {", "if w.current.epoch > 0 {"},
 	{"no W2", "gossip/peer_watermarks.go", "logged && w.committed.Before(at)", "logged && w.committed != at"},
-	{"no R1", "gossip/static.go", "b.Vector = s.vector(now)", `b.Vector = s.vector(now)
+	{"no R1", "gossip/named_membership.go", "b.Vector = s.vector(now)", `b.Vector = s.vector(now)
 		if all, most := b.Vector, s.core.cfg.HeartbeatEntries; receiver == 0 && len(all) > 1 {
 			next := all[1+int(b.N)*most%(len(all)-1)]
 			(&vectorAdvertiser{core: s.core}).fillRange(b, all[1:], next.Origin-1, most)
@@ -36,7 +36,7 @@ var namedBugs = []bug{
 		"r != nil && r.Intact && r.Cleared", "r != nil"},
 	{
 		"a new epoch builds on what a folder says that may have gone back",
-		"gossip/static.go",
+		"gossip/named_membership.go",
 		"{ return b.MemberConfig.IsVoter() }",
 		"{ return b.MemberConfig != nil }",
 	},

@@ -149,7 +149,7 @@ func (s *Sim) ready(n *node) error {
 			n.set.Merge(rec)
 		}
 		expiryTime, trusted := n.core.ExpiryTime(s.now)
-		for _, rec := range r.Heal {
+		for _, rec := range r.Missing {
 			if !trusted || !rec.Lapsed(expiryTime) {
 				n.set.Merge(rec)
 			}

@@ -22,6 +22,7 @@ const (
 // registered replicas have entries in its maps. All replicas with a database have the same epoch.
 type answerer struct {
 	core  *Core
+	keys  *fleetKeys
 	owed  map[Origin]owedAck
 	ahead map[Origin]aheadOfLog
 }
@@ -62,13 +63,13 @@ func (h aheadOfLog) upTo(last, logged uint64) (records []rescind.Record, isCompl
 // sends one, provided that this node holds all earlier records of the writer.
 func (a *answerer) stepBatch(writer Origin, b *Batch) {
 	c := a.core
-	if !c.database.IsRegistered(uint64(writer)) {
+	if !c.sharedLog.database.IsRegistered(uint64(writer)) {
 		return
 	}
 	if a.ahead[writer] == nil {
 		a.ahead[writer] = aheadOfLog{}
 	}
-	logged := c.logged[writer].Seq
+	logged := c.sharedLog.positions[writer].Seq
 	a.ahead[writer].add(b, logged)
 
 	public, asks := b.AsksFleet()
@@ -87,13 +88,13 @@ func (a *answerer) stepBatch(writer Origin, b *Batch) {
 		Logged:   logged,
 		Checksum: wire.ChecksumOf(unlogged),
 	})
-	if c.fleetKeys.addMAC(writer, public, ack) {
+	if a.keys.addMAC(writer, public, ack) {
 		c.out.forward(writer, Message{From: c.cfg.Origin, Epoch: c.cfg.Epoch, Body: ack})
 	}
 }
 
 func (a *answerer) stepRequest(now time.Duration, writer Origin, b *Heartbeat) {
-	if a.core.database.IsRegistered(uint64(writer)) {
+	if a.core.sharedLog.database.IsRegistered(uint64(writer)) {
 		a.owed[writer] = owedAck{wanted: max(b.Head, a.owed[writer].wanted), until: now + answerWithin}
 	}
 }
@@ -103,7 +104,7 @@ func (a *answerer) noteRead(now time.Duration) {
 	c := a.core
 	for _, writer := range slices.Sorted(maps.Keys(a.owed)) {
 		owed := a.owed[writer]
-		if at := c.logged[writer]; at.Seq > owed.sent {
+		if at := c.sharedLog.positions[writer]; at.Seq > owed.sent {
 			c.out.forward(writer, c.signedHeartbeat(now, wire.AckReply, []VectorEntry{{Origin: writer, At: at, Based: true}}))
 			owed.sent = at.Seq
 			a.owed[writer] = owed
@@ -114,9 +115,9 @@ func (a *answerer) noteRead(now time.Duration) {
 	}
 
 	for writer, held := range a.ahead {
-		logged := c.logged[writer].Seq
+		logged := c.sharedLog.positions[writer].Seq
 		maps.DeleteFunc(held, func(seq uint64, _ rescind.Record) bool { return seq <= logged })
-		if len(held) == 0 || !c.database.IsRegistered(uint64(writer)) {
+		if len(held) == 0 || !c.sharedLog.database.IsRegistered(uint64(writer)) {
 			delete(a.ahead, writer)
 		}
 	}

@@ -22,7 +22,7 @@ const (
 // Quiet nodes are not each other's peers, so the exchange differs from that of a small fleet:
 //
 //  1. The writer broadcasts a batch without MACs. If a write waits for all replicas, the batch asks for
-//     acknowledgements; see quietMode.propose.
+//     acknowledgements; see fleetMode.propose.
 //  2. Each replica that holds all earlier records of the writer acknowledges the batch. It states its position in the
 //     shared log, and a checksum of the later records that it has received; see wire.FleetAck.
 //  3. The writer counts the acknowledgement only if the checksum matches its own records. A forged batch can therefore
@@ -33,6 +33,7 @@ const (
 //     shared log. The request covers a gap that is longer than one batch.
 type asker struct {
 	core *Core
+	keys *fleetKeys
 
 	isBusy bool          // A write may be waiting, so a request may become due at any tick.
 	askAt  time.Duration // No request is sent before this time.
@@ -61,7 +62,7 @@ func (a *asker) tick(now time.Duration) {
 		return
 	}
 
-	missing, hasWaiters := c.database.Unacknowledged()
+	missing, hasWaiters := c.sharedLog.database.Unacknowledged()
 	a.isBusy = hasWaiters
 	if len(missing) > 0 && c.own.received > 0 {
 		a.ask(now, missing)
@@ -109,7 +110,7 @@ func (a *asker) recentBatch() *Batch {
 func (a *asker) stepAck(m Message, ack *Ack) {
 	c := a.core
 	part := ack.Fleet()
-	if a.isOwn(ack.At) && c.fleetKeys.verifyMAC(m, part.Public, ack) && a.hasChecksum(ack.At.Seq, part) {
+	if a.isOwn(ack.At) && a.keys.verifyMAC(m, part.Public, ack) && a.hasChecksum(ack.At.Seq, part) {
 		c.out.reportAck(PeerAck{Origin: m.From, Name: part.Name, Seq: ack.At.Seq})
 	}
 }
@@ -134,7 +135,7 @@ func (a *asker) hasChecksum(last uint64, part *wire.FleetAck) bool {
 // stepReply processes the answer to a signed request.
 func (a *asker) stepReply(from Origin, b *Heartbeat) {
 	c := a.core
-	if len(b.Vector) != 1 || !c.database.IsRegistered(uint64(from)) {
+	if len(b.Vector) != 1 || !c.sharedLog.database.IsRegistered(uint64(from)) {
 		return
 	}
 	if logged := b.Vector[0]; logged.Origin == c.cfg.Origin && a.isOwn(logged.At) {

@@ -142,3 +142,17 @@ func TestAnOutageWithoutAnEchoIsNoAnswer(t *testing.T) {
 		t.Errorf("the peer is unknown, or has the report %+v", m.SharedLog().OutageOf(knownReplica))
 	}
 }
+
+func TestQuietReplicaKeepsALoggedPositionUntilItMeetsTheWriter(t *testing.T) {
+	m := newFleetMember()
+	m.tick()
+	m.SharedLog().ReportRead(m.now, m.now, map[Origin]Position{earlierRelease: pos(1, 3)})
+	if peers := len(m.peers.all()); peers != 0 {
+		t.Errorf("a read of the log has given a quiet replica %d peers", peers)
+	}
+
+	m.receiveHeartbeat(earlierRelease)
+	if held := heldOf(t, m.Core, earlierRelease); !held.Covers(pos(1, 3)) {
+		t.Errorf("after the writer's heartbeat, the replica holds %+v, want the log's position", held)
+	}
+}

@@ -34,7 +34,7 @@ func (f *fleetKeys) addMAC(to Origin, public [identity.PublicSize]byte, ack *Ack
 // verifyMAC reports whether the sender of m is registered, and has computed the MAC of m's body ack.
 func (f *fleetKeys) verifyMAC(m Message, public [identity.PublicSize]byte, ack *Ack) bool {
 	c := f.core
-	if !c.database.IsRegistered(uint64(m.From)) {
+	if !c.sharedLog.database.IsRegistered(uint64(m.From)) {
 		return false
 	}
 	if c.cfg.Key.IsZero() {
@@ -60,7 +60,7 @@ func (f *fleetKeys) sharedWith(replica Origin, public [identity.PublicSize]byte)
 	}
 
 	if len(f.keys) >= fleet.MaxProcesses {
-		database := f.core.database
+		database := f.core.sharedLog.database
 		maps.DeleteFunc(f.keys, func(o Origin, _ *wire.MACKey) bool { return !database.IsRegistered(uint64(o)) })
 	}
 	f.keys[replica] = wire.NewMACKey(f.core.cfg.Key, public)

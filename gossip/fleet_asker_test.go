@@ -105,7 +105,7 @@ func (p *quietPair) ask(isOverdue bool) {
 
 // readLog lets the reader find the writer's records up to seq in the shared log.
 func (p *quietPair) readLog(seq uint64) {
-	p.reader.SharedLog().Vouch(p.now, p.now, map[Origin]Position{p.writer.cfg.Origin: {Epoch: 1, Seq: seq}})
+	p.reader.SharedLog().ReportRead(p.now, p.now, map[Origin]Position{p.writer.cfg.Origin: {Epoch: 1, Seq: seq}})
 }
 
 // forge sends the reader a batch in the writer's name.
@@ -164,7 +164,7 @@ func TestSharedLogClosesALongGap(t *testing.T) {
 
 			p.readLog(count)
 			p.wantAcknowledged(count)
-			if len(p.reader.answerer.ahead)+len(p.reader.answerer.owed) > 0 {
+			if len(p.reader.fleet.answerer.ahead)+len(p.reader.fleet.answerer.owed) > 0 {
 				t.Error("the reader keeps state for records that it has read in the log")
 			}
 		})
@@ -233,7 +233,8 @@ func TestBatchesOfUnregisteredNodesLeaveNoState(t *testing.T) {
 	b := &Batch{First: 1, Head: 1, Records: numbered(0, 1)}
 	b.AskFleet(identity.New().Public())
 	p.reader.Step(p.now, Message{From: unknownReplica, Epoch: 1, Body: b})
-	if ready := p.reader.Ready(p.now); len(ready.Send) > 0 || len(p.reader.answerer.ahead) > 0 {
-		t.Errorf("the reader has sent %d messages, and tracks %d writers", len(ready.Send), len(p.reader.answerer.ahead))
+	tracked := p.reader.fleet.answerer.ahead
+	if ready := p.reader.Ready(p.now); len(ready.Send) > 0 || len(tracked) > 0 {
+		t.Errorf("the reader has sent %d messages, and tracks %d writers", len(ready.Send), len(tracked))
 	}
 }
