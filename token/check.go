@@ -38,7 +38,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r *verifyOptions) 
 		a.cached = v.shouldCache(a)
 		if a.cached {
 			a.checker = v.node.CheckerFor(v.config.Checker, a.firstLookup())
-			v.cache.Get().put(a.raw, a, v.expiryCutoff())
+			v.cache.Get().put(a, v.expiryCutoff())
 		}
 	}
 	switch {

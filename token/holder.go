@@ -136,7 +136,7 @@ func (a *signedToken) checkBindingPolicy(r *verifyOptions) error {
 func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h *Holder) error {
 	c, asDPoP := t.confirmation, h.isDPoP()
 	switch {
-	case t.holderIgnored:
+	case t.issuer.SenderConstrained == BoundIgnore:
 		return nil
 	case asDPoP && !t.NeedsProof():
 		return refuseProof("the token is not bound to a key: send it as Authorization: Bearer")
@@ -152,7 +152,8 @@ func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h *
 		return nil
 	}
 	request := dpop.Request{Key: c.Key, Method: h.Method, URLs: []*url.URL{h.URL}, AccessToken: raw}
-	_, err := v.verifyProof(ctx, h.Proofs, expectedProof{request: request, issuer: t.Token.Issuer, nonce: t.needsNonce})
+	expected := expectedProof{request: request, issuer: t.Token.Issuer, nonce: t.issuer.DPoPNonce}
+	_, err := v.verifyProof(ctx, h.Proofs, expected)
 	return err
 }
 

@@ -32,7 +32,7 @@ func (c *IssuerClock) observe(a *signedToken, now rescind.Millis) {
 		return // No check accepts this token yet. It was verified only to be revoked.
 	}
 	issued := a.Token.IssuedAt
-	if a.login != "" { // a logout also covers this session by the time of its login
+	if a.isDatedAfterLogin { // a logout also covers this session by the time of its login
 		issued = a.loginAt
 	}
 	for old := c.latest.Load(); int64(issued) > old && !c.latest.CompareAndSwap(old, int64(issued)); {
@@ -40,7 +40,7 @@ func (c *IssuerClock) observe(a *signedToken, now rescind.Millis) {
 	}
 	// Package issuer dates tokens ahead on purpose after a logout. Treating such a date as a clock offset would push each
 	// logout further ahead than the one before.
-	isAheadOnPurpose := a.issuer.Keys != nil && a.issuer.AuthTime || a.login != ""
+	isAheadOnPurpose := a.issuer.Keys != nil && a.issuer.AuthTime || a.isDatedAfterLogin
 	if offset := a.claims.issued - now; !isAheadOnPurpose && offset > c.recentOffset(now).Add(-time.Second) {
 		c.offset.Store(int64(offset))
 		c.measuredAt.Store(int64(now))

@@ -79,11 +79,11 @@ func (t *trusted) verifyList(c jws.Compact, h jws.Header) error {
 // Checker.
 func (a *signedToken) checkStatus(now rescind.Millis, knowsTime func() bool) error {
 	switch {
-	case a.issuer.lists == nil || a.published.ID != "":
+	case a.issuer.lists == nil || a.published != nil:
 		return nil
 	case a.claims.hasMalformedStatus:
 		return refuse(ErrStatus, "status", "the status of the token has a form that can't be read")
-	case a.status.URI == "":
+	case a.status == nil:
 		return nil
 	}
 

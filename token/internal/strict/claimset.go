@@ -18,8 +18,8 @@ func ReadClaims(
 	raw []byte, maxDepth int, registered []string, member func(name string, dec *jsontext.Decoder) error,
 ) error {
 	var seen uint64 // Bit i is set once registered[i] has occurred in any spelling.
-	return readMembers(raw, maxDepth, registered, func(name string, dec *jsontext.Decoder) error {
-		i := slices.Index(registered, name)
+	return readMembers(raw, maxDepth, func(quoted jsontext.Value, dec *jsontext.Decoder) error {
+		name, i := unquoteName(quoted, registered)
 		if i < 0 {
 			i = slices.IndexFunc(registered, func(known string) bool { return strings.EqualFold(name, known) })
 		}
