@@ -16,7 +16,7 @@ sign only what your login code gives them.
 
 No preset knows the tokens that your own code signs with the same key, such as reset links. If they have the claims of
 an access token, they cannot be told apart. Sign them with another key, or give them a claim such as
-~"purpose": "reset"~ and list it in [~refuse-claims~](../server/issuers.md#which-tokens-count).
+~"purpose": "reset"~ and list it in [~refuse-claims~](../server/issuers.md#which-tokens-pass).
 `
 
 // otherTokensTable lists the samples with which package preset is tested.
