@@ -129,7 +129,7 @@ func (w *world) receive(n *simNode, l *simLink, write *Write) {
 	m := w.members[slices.Index(w.all, n)]
 	request := recordfmt.DecisionOf(write.Record)
 	call := w.decisions.asked[stampOf{request.Subject, request.Stamp}]
-	if w.plant == stampedOnArrival {
+	if w.bug == stampedOnArrival {
 		request = request.WithStamp(w.wall()).After(m.set.Decision(request.Subject).Stamp)
 	}
 	w.decisions.stored[stampOf{request.Subject, request.Stamp}] = call

@@ -64,22 +64,22 @@ func TestExpiryClock(t *testing.T) {
 func TestExpiryClockAfterAStart(t *testing.T) {
 	now := rescind.Millis(1_790_000_000_000)
 	for name, confirmed := range map[string]rescind.Millis{
-		"off for three days": now.Add(-72 * time.Hour), "a new folder": 0,
+		"off for three days": now.Add(-72 * time.Hour), "a new data directory": 0,
 	} {
 		core := New(Config{Origin: 1, Epoch: 1, ExpiryTime: confirmed}, 0, now)
 		core.Tick(59*time.Minute, now.Add(59*time.Minute))
 		if at, _ := core.ExpiryTime(59 * time.Minute); at != confirmed.Add(59*time.Minute) {
-			t.Errorf("%s: within the hour records lapse at %v", name, at.Time())
+			t.Errorf("%s: within the hour records expire at %v", name, at.Time())
 		}
 		core.Tick(time.Hour, now.Add(time.Hour))
 		if at, _ := core.ExpiryTime(time.Hour); at != now.Add(time.Hour) {
-			t.Errorf("%s: after the hour records lapse at %v", name, at.Time())
+			t.Errorf("%s: after the hour records expire at %v", name, at.Time())
 		}
 	}
 	// A wrong clock was trusted, and was corrected while the node was off.
 	core := New(Config{Origin: 1, Epoch: 1, ExpiryTime: now.Add(72 * time.Hour)}, 0, now)
 	if at, _ := core.ExpiryTime(0); at != now {
-		t.Errorf("a folder whose clock was ahead: records lapse at %v", at.Time())
+		t.Errorf("a data directory whose clock was ahead: records expire at %v", at.Time())
 	}
 }
 

@@ -156,7 +156,7 @@ func TestMembersDisplaceTheInvented(t *testing.T) {
 	for o := range Origin(3) {
 		c.Step(now, Message{From: 4 + o, Epoch: 5, Body: &Heartbeat{N: 1}})
 		if c.peers.get(4+o) == nil {
-			t.Errorf("there is no room for member %v", 4+o)
+			t.Errorf("there is no capacity for member %v", 4+o)
 		}
 	}
 	c.Step(now, Message{From: 8, Epoch: 5, Body: &Heartbeat{N: 1}})
@@ -172,7 +172,7 @@ func TestTheInventedTakeNoPlace(t *testing.T) {
 	c.Step(now, invention())
 	for o := range Origin(2) {
 		if c.Step(now, Message{From: 4 + o, Epoch: 5, Body: &Heartbeat{N: 1}}); c.peers.get(4+o) == nil {
-			t.Errorf("there is no room for member %v", 4+o)
+			t.Errorf("there is no capacity for member %v", 4+o)
 		}
 	}
 	c.Step(now, Message{From: 6, Epoch: 5, Body: &Heartbeat{N: 1}})

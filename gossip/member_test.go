@@ -57,7 +57,7 @@ func TestRemovedMember(t *testing.T) {
 		indirect := VectorEntry{Origin: 2, At: pos(5, 3), Based: true, Counts: true, Age: 2 * time.Second}
 		c.Step(now, Message{From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Vector: []VectorEntry{indirect}}})
 		if c.Step(now, beat(2, time.Second)); listed() {
-			t.Errorf("in %s, hearsay or a replay lists it again", life)
+			t.Errorf("in %s, an indirect report or a replay lists it again", life)
 		}
 		if c.Step(now, beat(3, now)); !listed() {
 			t.Errorf("in %s, it does not count although it is back", life)

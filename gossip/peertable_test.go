@@ -26,14 +26,14 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	}
 	c = newCore(4)
 	if c.Step(now, tellsOf(10)); c.Stats().Crowded.Hidden == 0 {
-		t.Error("streams for which there is no room are not counted")
+		t.Error("streams for which there is no capacity are not counted")
 	}
 	c = newCore(0)
 	for o := range Origin(maxDeparted + 7) {
 		c.peers.bury(1000+o, tombstone{at: pos(5, 1), seenAt: now, left: true, admitted: true})
 	}
 	if c.peers.tidy(now); c.Stats().Crowded.Untold != 7 {
-		t.Errorf("newcomers are not told of %d members that left, want 7", c.Stats().Crowded.Untold)
+		t.Errorf("joining nodes are not told of %d members that left, want 7", c.Stats().Crowded.Untold)
 	}
 	c = newCore(0)
 	c.Step(now, tellsOf(1))

@@ -127,7 +127,7 @@ func TestFirstPartIsAskedForOnceConnected(t *testing.T) {
 	}
 	r.say(1, 0, part(0))
 	if r.Connected(); asksForState(r.Ready(r.now)) {
-		t.Error("it asks again, though the donor answers")
+		t.Error("it asks again, though the source answers")
 	}
 }
 

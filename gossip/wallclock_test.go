@@ -60,7 +60,7 @@ func TestClocksThatJumpAlike(t *testing.T) {
 	hear(now+time.Millisecond, 1, day)
 	at, trusted := c.ExpiryTime(now + time.Millisecond)
 	if trusted && at > before.Add(time.Second) {
-		t.Errorf("records lapse by %v later: the member that jumped as well has confirmed the clock",
+		t.Errorf("records expire by %v later: the member that jumped as well has confirmed the clock",
 			time.Duration(at-before)*time.Millisecond)
 	}
 

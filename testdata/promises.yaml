@@ -48,8 +48,8 @@ promises:
     tests: [TestNoAcknowledgementWithoutABase, TestVectorNeverGoesBack, TestManyForgottenMembers]
   - promise: Two members that reach each other only through a third keep their staleness bound
     tests: [TestThroughAThird]
-  - promise: Two joining nodes do not vouch for each other beside a third that has data
-    tests: [TestJoinersThatAreNotHeard, TestJoinersDoNotVouchForEachOther]
+  - promise: Two joining nodes do not catch up from each other beside a third that has data
+    tests: [TestJoinersThatAreNotHeard, TestJoinersDoNotCatchUpFromEachOther]
   - promise: Every member is shown with a name
     tests: [TestNoMemberIsNameless]
   - promise: Forwarding keeps a detour open, and overload does not amplify it

@@ -45,7 +45,7 @@ func (s *Sim) checkChanged(n *node) error {
 	s.confirm(n)
 	n.lacks = slices.DeleteFunc(n.lacks, func(a acked) bool { return s.holds(n, a) })
 	if n.core.Clones().Superseded() && !n.ghost {
-		return fmt.Errorf("at %v: n%d stops, and no other process has its folder", s.now, n.index)
+		return fmt.Errorf("at %v: n%d stops, and no other process has its data directory", s.now, n.index)
 	}
 	if err := s.checkStaleness(n); err != nil {
 		return err
@@ -172,7 +172,7 @@ func (s *Sim) checkReady(n *node) error {
 			return s.checkHeard(n)
 		}
 	}
-	return fmt.Errorf("at %v: n%d has synchronised and holds less than any other node vouched for when it started",
+	return fmt.Errorf("at %v: n%d has synchronised and holds less than any other node claimed when it started",
 		s.now, n.index)
 }
 
@@ -211,7 +211,7 @@ func (s *Sim) checkTrue(n *node) error {
 // records. These must include all acknowledged records, in memory and on disk.
 func (s *Sim) converged() error {
 	if s.opt.Change > 0 {
-		return errors.New("a change of the list of members is not in force")
+		return errors.New("a change of the list of members is not in effect")
 	}
 	if s.opt.Edit > 0 && !s.resized() {
 		return fmt.Errorf("the list is not %v:%s", s.setting(), s.storedLists())

@@ -113,7 +113,7 @@ func TestClocksThatStayAheadAreBelieved(t *testing.T) {
 	}
 	for i := range s.nodes {
 		if by := ahead(i); by > time.Second {
-			t.Errorf("n%d: records lapse %v early within the time of trial", i, by)
+			t.Errorf("n%d: records expire %v early within the time of trial", i, by)
 		}
 	}
 	s.run(4 * time.Second)

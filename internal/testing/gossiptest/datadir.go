@@ -71,12 +71,12 @@ func (s *Sim) openDataDir(n *node, previous gossip.Position) (disk, error) {
 	}
 	switch {
 	case id.Epoch != n.disk.epoch || id.Previous != previous:
-		return disk{}, fmt.Errorf("the folder of n%d begins epoch %d after %v, want %d after %v",
+		return disk{}, fmt.Errorf("the data directory of n%d begins epoch %d after %v, want %d after %v",
 			n.index, id.Epoch, id.Previous, n.disk.epoch, previous)
 	case !maps.Equal(found.notes, n.disk.notes):
-		return disk{}, fmt.Errorf("the folder of n%d has the notes %v, want %v", n.index, found.notes, n.disk.notes)
+		return disk{}, fmt.Errorf("the data directory of n%d has the notes %v, want %v", n.index, found.notes, n.disk.notes)
 	case !maps.Equal(found.watermarks, n.disk.watermarks):
-		return disk{}, fmt.Errorf("the folder of n%d has the watermarks %v, want %v",
+		return disk{}, fmt.Errorf("the data directory of n%d has the watermarks %v, want %v",
 			n.index, found.watermarks, n.disk.watermarks)
 	}
 	return found, s.checkDataDir(n, found)
@@ -87,12 +87,12 @@ func (s *Sim) openDataDir(n *node, previous gossip.Position) (disk, error) {
 func (s *Sim) checkDataDir(n *node, found disk) error {
 	for d, r := range n.disk.records {
 		if onDisk := found.records[d]; r.Join(onDisk) != onDisk && r.ExpiresAt.Add(required) > s.trueTime() {
-			return fmt.Errorf("at %v: the folder of n%d has %v for %v, committed were %v", s.now, n.index, onDisk, d, r)
+			return fmt.Errorf("at %v: the data directory of n%d has %v for %v, committed were %v", s.now, n.index, onDisk, d, r)
 		}
 	}
 	for d, r := range found.records {
 		if r.Join(s.written[d]) != s.written[d] {
-			return fmt.Errorf("at %v: the folder of n%d has %v, which nobody revoked", s.now, n.index, r)
+			return fmt.Errorf("at %v: the data directory of n%d has %v, which nobody revoked", s.now, n.index, r)
 		}
 	}
 	return nil

@@ -109,11 +109,11 @@ func TestLeaversDoNotSlowTheLiving(t *testing.T) {
 	p.up(3)
 	p.complete(3)
 	if held := p.nodes[3].set.Len(); held < leavers {
-		t.Errorf("the newcomer is ready with %d records of %d", held, leavers)
+		t.Errorf("the joining node is ready with %d records of %d", held, leavers)
 	}
 	p.run(35 * time.Second) // Wait until only their vector entries remain.
 	if worst := p.worstBound(5*time.Second, 0, 1, 2, 3); worst < 0 || worst > 500*time.Millisecond {
-		t.Errorf("the bound goes up to %v with the newcomer", worst)
+		t.Errorf("the bound goes up to %v with the joining node", worst)
 	}
 }
 
@@ -130,7 +130,7 @@ func TestLeaversTakeNoPlace(t *testing.T) {
 	p.up(2)
 	p.complete(2)
 	if held := p.nodes[2].set.Len(); held < 100 {
-		t.Errorf("the newcomer is ready with %d records of 100", held)
+		t.Errorf("the joining node is ready with %d records of 100", held)
 	}
 	for i := range p.nodes {
 		if n := p.nodes[i].core.Stats().TurnedAway; n > 0 {

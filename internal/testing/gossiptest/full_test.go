@@ -20,8 +20,8 @@ func TestFullClusterTellsJoiners(t *testing.T) {
 	if s.nodes[3].core.Synced() {
 		t.Error("a fourth of three members is ready")
 	}
-	if room, told := s.nodes[0].core.Stats().Capacity, s.nodes[0].core.Stats().TurnedAway; room != 2 || told == 0 {
-		t.Errorf("there is room for %d other members, want 2; %d messages were turned away", room, told)
+	if capacity, told := s.nodes[0].core.Stats().Capacity, s.nodes[0].core.Stats().TurnedAway; capacity != 2 || told == 0 {
+		t.Errorf("there is capacity for %d other members, want 2; %d messages were turned away", capacity, told)
 	}
 	s.writes(2, 5)
 	s.run(time.Second)

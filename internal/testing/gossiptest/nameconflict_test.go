@@ -47,7 +47,7 @@ func TestNameOfALiveMember(t *testing.T) {
 			s.namesake()
 			s.up(4)
 		},
-		"the member's folder goes back": func(s scenario) {
+		"the member's data directory goes back": func(s scenario) {
 			old := s.nodes[0].disk.clone()
 			s.writes(0, 3)
 			s.namesake()
@@ -164,14 +164,14 @@ func TestNamesakeThatWasNoted(t *testing.T) {
 		}
 		followAdvice(s)
 	})
-	t.Run("the third folder is lost", func(t *testing.T) {
+	t.Run("the third data directory is lost", func(t *testing.T) {
 		s := noted(t)
 		s.writes(0, 3)
 		s.run(time.Second)
 		s.empty(s.nodes[1])
 		s.run(10 * time.Second)
 		if s.nodes[1].disk.memberConfig.Intact {
-			t.Error("a new folder counts on the word of two that are not a majority")
+			t.Error("a new data directory counts on the word of two that are not a majority")
 		}
 		if err := s.nodes[1].core.Named().AcceptLoss(); err != nil {
 			t.Fatal(err)

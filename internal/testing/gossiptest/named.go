@@ -193,7 +193,7 @@ func (s *Sim) empty(n *node) {
 	n.key = keyOf(n.index, s.dataDirs)
 	n.origin = gossip.Origin(n.key.Origin())
 	n.upAt = s.now + s.upTo(2*time.Second)
-	s.note("the folder of %s is replaced by an empty one, %v", n.name, n.origin)
+	s.note("the data directory of %s is replaced by an empty one, %v", n.name, n.origin)
 }
 
 // remembered reports whether n could recover from the loss of its data directory. That needs a majority of the members,

@@ -15,7 +15,7 @@ var namedSeeds = flag.Uint64("sim.named", fixtures.Sample[uint64](4, 15), "seeds
 var namedFrom = flag.Uint64("sim.namedfrom", 0, "the first of them")
 
 var namedBack = flag.Float64("sim.namedback", 0.3,
-	"how many crashes replace a folder by an older copy that a majority knows to be older")
+	"how many crashes replace a data directory by an older copy that a majority knows to be older")
 
 // namedDay returns the options for a seed, for a cluster of named members.
 func namedDay(seed uint64) Options {
@@ -73,7 +73,7 @@ func TestDataDirThatWentBack(t *testing.T) {
 	s.up(2)
 	s.run(3 * time.Second) // Each step checks the staleness bounds.
 	if s.known(2) {
-		t.Error("a folder that went back counts itself")
+		t.Error("a data directory that went back counts itself")
 	}
 	s.up(0)
 	s.complete(2)
@@ -84,7 +84,7 @@ func TestDataDirThatWentBack(t *testing.T) {
 // wait and report for whom, and continue once the stopped member returns or an administrator accepts the loss.
 func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 	t.Parallel()
-	for name, mend := range map[string]func(scenario){
+	for name, repair := range map[string]func(scenario){
 		"it is started again": func(s scenario) { s.apart = 0; s.up(3) },
 		"the loss is accepted": func(s scenario) {
 			if err := s.nodes[2].core.Named().AcceptLoss(); err != nil {
@@ -114,12 +114,12 @@ func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 				!strings.Contains(said, "n3 cannot be reached: restart") {
 				t.Errorf("%d revocations are acknowledged, want %d; %s says %q", len(s.acked), before, s.nodes[0].name, said)
 			}
-			mend(s)
+			repair(s)
 			s.run(10 * time.Second)
 			s.complete(2)
 			if q, _ := s.nodes[0].core.Named().Quorum(s.now); q.Size != 3 || q.Before != nil || q.Blocked != "" ||
 				len(s.acked) == before {
-				t.Errorf("after it was mended: %+v, %d revocations are acknowledged", q, len(s.acked))
+				t.Errorf("after it was repaired: %+v, %d revocations are acknowledged", q, len(s.acked))
 			}
 		})
 	}

@@ -118,5 +118,5 @@ func TestNarrowPathIsReconciled(t *testing.T) {
 			t.Fatalf("after %v they differ: %v", s.now-began, s.equal())
 		}
 	}
-	t.Logf("healed after %v", s.now-began)
+	t.Logf("repaired after %v", s.now-began)
 }

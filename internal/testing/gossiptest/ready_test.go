@@ -46,7 +46,7 @@ func TestReadyHoldsAll(t *testing.T) {
 					}
 					return false
 				}
-				since, donor, done, again := s.now, s.nodes[0].core, false, time.Duration(never)
+				since, source, done, again := s.now, s.nodes[0].core, false, time.Duration(never)
 				s.up(1)
 				s.up(2)
 				for end := s.now + 8*time.Second; s.now < end; {
@@ -62,7 +62,7 @@ func TestReadyHoldsAll(t *testing.T) {
 						}
 					}
 					if s.now >= again {
-						s.nodes[0].core, again = donor, never
+						s.nodes[0].core, again = source, never
 					}
 					for i := 1; i < 3; i++ {
 						if s.isReady(i, since) && s.lacks(i) > 0 {

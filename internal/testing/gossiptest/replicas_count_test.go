@@ -276,7 +276,7 @@ func TestAMinorityRejects(t *testing.T) {
 				})
 			}
 			s.within(0, "the minority says so", all(minority[:tc.cutOff], isInMinority))
-			s.healsAt = s.now
+			s.apartUntil = s.now
 			s.within(20*time.Second, "all replicas serve again", all(s.replicas, s.serves))
 		})
 	}
@@ -491,7 +491,7 @@ func (f *fleet) injectPlatformFault() time.Duration {
 	return length
 }
 
-// Another member can vouch for a joining replica before that replica's first echo arrives.
+// Another member can report a joining replica as a member before that replica's first echo arrives.
 func TestJoiningReplicasCauseNo503(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 3} {

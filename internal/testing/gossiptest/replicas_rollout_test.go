@@ -64,7 +64,7 @@ func TestReplicasChangeDuringAPartition(t *testing.T) {
 				s.throughout(35*time.Second, "each side stays what it was", func() bool {
 					return all(minority, isInMinority)() && s.serves(majority[0]) && s.confirms(majority[0])
 				})
-				s.healsAt = s.now
+				s.apartUntil = s.now
 				s.within(10*time.Second, "all replicas work again", all(s.replicas, s.works))
 			})
 		}
@@ -79,7 +79,7 @@ func TestAReturningMinorityCausesNo503(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "gossip reject")
 	_, majority := s.split()
-	s.healsAt = s.now + 25*time.Second
+	s.apartUntil = s.now + 25*time.Second
 	s.throughout(30*time.Second, "the majority serves", all(majority, s.serves))
 }
 

@@ -78,7 +78,7 @@ func (f *fleet) isWalledOff(r *replica, s *natsServer) bool {
 }
 
 func (f *fleet) canReach(r *replica, s *natsServer) bool {
-	isPartitioned := f.now < f.healsAt && !f.isHidden
+	isPartitioned := f.now < f.apartUntil && !f.isHidden
 	isCutOff := isPartitioned && (f.splitsNATS && s != f.serverOf(r) || !f.splitsNATS && r.apart)
 	return f.nats && f.now >= max(f.natsUpAt, s.upAt, r.admittedAt) && !isCutOff && !f.isWalledOff(r, s)
 }

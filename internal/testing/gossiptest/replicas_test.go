@@ -121,7 +121,7 @@ func TestLogoutsOutliveALongPartition(t *testing.T) {
 		f.scaleTo(4, f.kill)
 		err := f.await(10*time.Second, f.hasOneList)
 		cutOff := f.replicas[0]
-		cutOff.apart, f.replicas[1].apart, f.healsAt, f.isHidden = true, true, f.now+time.Hour, true
+		cutOff.apart, f.replicas[1].apart, f.apartUntil, f.isHidden = true, true, f.now+time.Hour, true
 		missed := f.logOut(f.replicas[3], f.wall(f.replicas[3])+1000)
 		for range 40 {
 			f.start().apart = false
@@ -129,7 +129,7 @@ func TestLogoutsOutliveALongPartition(t *testing.T) {
 			f.kill(f.replicas[3])
 		}
 		// Both sides have two replicas, because a lone replica would compare with the first peer that it meets.
-		f.healsAt = 0
+		f.apartUntil = 0
 		if err := errors.Join(err, f.await(10*time.Second, func() bool { return cutOff.holds(missed) })); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
@@ -191,7 +191,7 @@ func (f *fleet) runFaults(d time.Duration) error {
 		}
 	}
 	f.note("the faults end")
-	f.healsAt, f.natsUpAt, f.dnsUpAt, f.dnsFastAt, f.pagesAt = 0, 0, 0, 0, 0
+	f.apartUntil, f.natsUpAt, f.dnsUpAt, f.dnsFastAt, f.pagesAt = 0, 0, 0, 0, 0
 	for _, r := range f.replicas {
 		r.dnsUpAt = 0
 	}
@@ -238,7 +238,7 @@ func (f *fleet) injectFault() {
 		f.oracle.totalRestart()
 		f.scaleTo(1+f.rng.IntN(4), f.kill)
 	case 7:
-		f.healsAt, f.isHidden = until, f.rng.IntN(2) == 0
+		f.apartUntil, f.isHidden = until, f.rng.IntN(2) == 0
 		f.note("a partition until %v; hidden: %v", until, f.isHidden)
 		for _, r := range f.replicas {
 			if r.apart = f.rng.IntN(2) == 0; r.apart {

@@ -85,7 +85,7 @@ func (u *users) act(f *fleet) {
 // checkLogouts allows a confirmed logout to pass at r in two cases: r has said that its list is provisional, or r
 // states a staleness that covers the logout. Without reject, a partition also excuses r until its logouts have spread.
 func (u *users) checkLogouts(f *fleet, r *replica) {
-	if r.core.InMemory().Decisions().Provisional || !f.reject && f.healsAt != 0 && f.now < f.healsAt+spreadTime {
+	if r.core.InMemory().Decisions().Provisional || !f.reject && f.apartUntil != 0 && f.now < f.apartUntil+spreadTime {
 		return
 	}
 	allowed := max(f.staleness(r), settleTime)

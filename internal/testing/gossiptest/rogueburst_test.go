@@ -51,7 +51,7 @@ func TestRogueNamesMembers(t *testing.T) {
 func TestRogueMeetsALoneNode(t *testing.T) {
 	t.Parallel()
 	for name, say := range map[string]func(s scenario) gossip.Message{
-		"no room":   func(s scenario) gossip.Message { return s.forged(s.nodes[0], 5, &gossip.Full{Limit: 1}) },
+		"full":      func(s scenario) gossip.Message { return s.forged(s.nodes[0], 5, &gossip.Full{Limit: 1}) },
 		"heartbeat": func(s scenario) gossip.Message { return s.signed(rogueKey, &gossip.Heartbeat{N: 1, Name: "rogue"}) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -208,7 +208,7 @@ func TestInventedDataDirsOfNamed(t *testing.T) {
 	s.run(25 * time.Second)
 	for i, n := range s.nodes {
 		if held := n.core.Held(); len(held) != 3 {
-			t.Errorf("n%d remembers %d folders of 3 members", i, len(held))
+			t.Errorf("n%d remembers %d data directories of 3 members", i, len(held))
 		}
 		if !s.known(i) {
 			t.Errorf("n%d states no bound", i)

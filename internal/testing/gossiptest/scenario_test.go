@@ -81,7 +81,7 @@ func (s scenario) known(i int) bool {
 }
 
 // Two empty nodes that start together are not ready until they hold the records of an existing member.
-func TestJoinersDoNotVouchForEachOther(t *testing.T) {
+func TestJoinersDoNotCatchUpFromEachOther(t *testing.T) {
 	t.Parallel()
 	s := newScenario(t, 3)
 	s.down(1)

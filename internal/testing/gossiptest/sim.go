@@ -261,7 +261,7 @@ func (s *Sim) Run() (err error) {
 			return err
 		}
 	}
-	s.heal()
+	s.endFaults()
 	for end := s.now + s.opt.Bound; s.now < end; {
 		s.endChanges()
 		s.endResizing()
@@ -307,7 +307,7 @@ func (s *Sim) open(n *node) {
 	}
 	n.lacks = slices.Clone(s.acked)
 	s.listen(n)
-	if n.others = s.vouchedFor(n); s.opt.Named {
+	if n.others = s.claimedByOthers(n); s.opt.Named {
 		n.others = nil // With named members, checkBound applies instead.
 	}
 	n.core = gossip.New(gossip.Config{
@@ -334,9 +334,9 @@ func (s *Sim) open(n *node) {
 	s.note("n%d starts in epoch %d with %d records", n.index, n.disk.epoch, len(n.disk.records))
 }
 
-// vouchedFor returns one list for each node other than n: the acknowledged records that the node claims to have on
+// claimedByOthers returns one list for each node other than n: the acknowledged records that the node claims to have on
 // disk. A node claims its own records, and other nodes' records up to its stored watermarks.
-func (s *Sim) vouchedFor(n *node) (by [][]acked) {
+func (s *Sim) claimedByOthers(n *node) (by [][]acked) {
 	for _, q := range s.nodes {
 		if q == n {
 			continue

@@ -337,7 +337,7 @@ func (s *Sim) leave(n *node) {
 	n.upAt = s.now + s.upTo(2*time.Second)
 }
 
-func (s *Sim) heal() {
+func (s *Sim) endFaults() {
 	s.calm = true
 	s.note("calm")
 	for _, n := range s.nodes {

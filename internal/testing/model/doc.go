@@ -13,7 +13,7 @@
 // lost disks, crashes, the replacement of a member whose old process keeps running, bootstrap, changes of the member
 // list, dropped version vector entries and rolled-back data directories.
 //
-// [Streams] models which records a member's version vector vouches for. It has three members and four records. Two of
+// [Streams] models which records a member's version vector covers. It has three members and four records. Two of
 // the members accept records (the origins), and one origin restarts and so begins a new epoch. It also explores
 // crashes, state transfers, version vectors that arrive in parts, and members that lack the origin's earlier epoch (the
 // base).
@@ -57,7 +57,8 @@
 //
 // # Why each rule exists
 //
-// "go test ./internal/testing/model -run Plants -v" removes the rules one at a time and prints the counterexamples.
+// "go test ./internal/testing/model -run WithoutARule -v" removes the rules one at a time and prints the
+// counterexamples.
 //
 //	without                               what goes wrong
 //	W1                                    a record of an epoch without a base is in no vector that its holder states
@@ -94,7 +95,7 @@
 // provided that void sets of witnesses are still refused. A set is void if one of its members knows that another was
 // replaced.
 //
-// The simulator also detects the removal of the rules W1 to I3, and a member list that takes effect at once (-run Plant
-// -sim.plant). Two bugs are found only by the model: removing both safeguards of I1, and beginning a second change of
+// The simulator also detects the removal of the rules W1 to I3, and a member list that takes effect at once (-run Bugs
+// -sim.bugs). Two bugs are found only by the model: removing both safeguards of I1, and beginning a second change of
 // the list before the first is in effect.
 package model

@@ -84,15 +84,16 @@ var configurations = []struct {
 	{"entries dropped, 3 members, 1 replaced and alive", slow,
 		Quorum{Names: 3, Gens: 2, Replaced: 1, LiveOn: true, Drops: true}},
 
-	{"a folder rolled back, 3 members, both others know", fast, Quorum{Names: 3, Gens: 1, Back: true, Remember: 2}},
-	{"a folder rolled back, 5 members, 3 others know", fast, Quorum{Names: 5, Gens: 1, Back: true, Remember: 3}},
-	{"a folder rolled back, 3 members, 1 disk lost", slow,
+	{"a data directory rolled back, 3 members, both others know", fast,
+		Quorum{Names: 3, Gens: 1, Back: true, Remember: 2}},
+	{"a data directory rolled back, 5 members, 3 others know", fast, Quorum{Names: 5, Gens: 1, Back: true, Remember: 3}},
+	{"a data directory rolled back, 3 members, 1 disk lost", slow,
 		Quorum{Names: 3, Gens: 2, Replaced: 1, Back: true, Remember: 2}},
 
 	{"from 3 to 4 members", slow, Quorum{Names: 4, Gens: 1, Lists: grow}},
 	{"from 4 to 3 members", fast, Quorum{Names: 4, Gens: 1, Lists: shrink}},
 	{"from 4 to 3 members, 1 disk lost", slow, Quorum{Names: 4, Gens: 2, Replaced: 1, Lists: shrink}},
-	{"from 4 to 3 members, and back before that is in force", fast, Quorum{Names: 4, Gens: 1, Lists: undone}},
+	{"from 4 to 3 members, and back before that is in effect", fast, Quorum{Names: 4, Gens: 1, Lists: undone}},
 	{"from 3 to 4 members, 1 disk lost", slow, Quorum{Names: 4, Gens: 2, Replaced: 1, Lists: grow}},
 	{"from 4 to one of two lists of 3", slow, Quorum{Names: 4, Gens: 1, Lists: twice}},
 	{"from 3 members to 3 of which 2 are others", slow, Quorum{Names: 5, Gens: 1, Lists: jump, Ready: true}},
@@ -120,8 +121,8 @@ func TestHolds(t *testing.T) {
 	}
 }
 
-// plants holds configurations that omit a rule, and must therefore have a violation.
-var plants = []struct {
+// omissions holds configurations that omit a rule, and must therefore have a violation.
+var omissions = []struct {
 	name string
 	slow bool
 	sys  Quorum
@@ -164,26 +165,26 @@ var plants = []struct {
 	{"rolled back, and too few know", false, Quorum{Names: 5, Gens: 1, Back: true, Remember: 2}},
 	{"two changes at once: two lists of one number", true,
 		Quorum{Names: 4, Gens: 1, Lists: twice, Without: ListSame}},
-	{"two changes at once: more before the first is in force", true,
+	{"two changes at once: more before the first is in effect", true,
 		Quorum{Names: 5, Gens: 1, Lists: thrice, Without: ListOne}},
-	{"one majority while a list is not in force", true, Quorum{Names: 4, Gens: 1, Lists: twice, Without: ListBoth}},
+	{"one majority while a list is not in effect", true, Quorum{Names: 4, Gens: 1, Lists: twice, Without: ListBoth}},
 	{"one majority, 3 members to 3 others", true,
 		Quorum{Names: 5, Gens: 1, Lists: jump, Ready: true, Without: ListBoth}},
-	{"in force once half of the 4 members before have told", true,
+	{"in effect once half of the 4 members before have told", true,
 		Quorum{Names: 4, Gens: 1, Lists: twice, Without: ListTold}},
-	{"echoes from before the list was in force", true,
+	{"echoes from before the list was in effect", true,
 		Quorum{Names: 5, Gens: 1, Lists: jump, Ready: true, Without: ListSince}},
 	{"counted where one knows a higher list", false,
 		Quorum{Names: 5, Gens: 1, Lists: changed, Changed: 0b00111, Without: ListHigher}},
 	{"the old majority tells before it knows the new list", true,
 		Quorum{Names: 5, Gens: 1, Lists: jump, Ready: true, Without: ListKnow}},
-	{"in force before the new majority has caught up", true,
+	{"in effect before the new majority has caught up", true,
 		Quorum{Names: 5, Gens: 1, Lists: jump, Ready: true, Without: ListCaught}},
 }
 
-func TestPlants(t *testing.T) {
+func TestQuorumFailsWithoutARule(t *testing.T) {
 	t.Parallel()
-	for _, c := range plants {
+	for _, c := range omissions {
 		t.Run(c.name, func(t *testing.T) {
 			if c.slow && !*full {
 				t.Skip("takes minutes; run it with -model.full")
@@ -211,7 +212,7 @@ func TestStreamsHold(t *testing.T) {
 	}
 }
 
-func TestStreamsPlants(t *testing.T) {
+func TestStreamsFailWithoutARule(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string

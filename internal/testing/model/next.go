@@ -38,7 +38,7 @@ const (
 var kinds = [...]string{
 	accept: "%[1]s accepts the record", deliver: "%[1]s gets the record", commit: "%[1]s commits",
 	crash:          "%[1]s crashes, and starts again from its disk",
-	replace:        "%[1]s is a new process on an empty folder",
+	replace:        "%[1]s is a new process on an empty data directory",
 	meet:           "%[2]s notes %[1]s and tells it what it has",
 	refuse:         "%[2]s tells %[1]s that its number is not higher than what it knows",
 	confirm:        "%[2]s confirms to %[1]s",
@@ -54,14 +54,14 @@ var kinds = [...]string{
 	propose:        "%[1]s is given list %[2]d",
 	learn:          "%[1]s learns the list of %[2]s",
 	catchUp:        "%[1]s holds what a majority of the list before told",
-	force:          "%[1]s sees the list in force",
+	force:          "%[1]s sees the list in effect",
 	hearHolds:      "%[1]s hears that %[2]s holds the record",
 	drop:           "%[1]s drops the entry from its vector, as all hold it",
-	save:           "the folder of %[1]s is copied",
+	save:           "the data directory of %[1]s is copied",
 	restore:        "%[1]s is started from the copy",
-	hearLater:      "%[1]s hears a later version of the folder of %[2]s",
+	hearLater:      "%[1]s hears a later version of the data directory of %[2]s",
 	check:          "%[2]s hears the version of %[1]s and does not contradict",
-	reportRollback: "%[2]s tells %[1]s that its folder went back",
+	reportRollback: "%[2]s tells %[1]s that its data directory went back",
 }
 
 // A turn enumerates the successors of one state.

@@ -45,10 +45,10 @@ func (m machine[S]) Tell(s *S, step Step) (told string) {
 }
 
 // holdsWithoutBug checks that a rule holds in all states, and that each injected bug violates it.
-func holdsWithoutBug[S comparable](t *testing.T, with func(plant string) machine[S], plants ...string) {
-	for _, plant := range append([]string{""}, plants...) {
-		r := Explore(with(plant), 1<<22)
-		if t.Logf("%q: %v", plant, r); plant == "" && !r.Exhaustive || plant != "" && !r.Violated {
+func holdsWithoutBug[S comparable](t *testing.T, with func(bug string) machine[S], bugs ...string) {
+	for _, bug := range append([]string{""}, bugs...) {
+		r := Explore(with(bug), 1<<22)
+		if t.Logf("%q: %v", bug, r); bug == "" && !r.Exhaustive || bug != "" && !r.Violated {
 			t.Fail()
 		}
 	}
@@ -66,7 +66,7 @@ func TestStaleness(t *testing.T) {
 		held                    [records]bool
 		said                    [beats + 1][records + 1]bool // the peer's heartbeats, by echo and head
 	}
-	holdsWithoutBug(t, func(plant string) machine[state] {
+	holdsWithoutBug(t, func(bug string) machine[state] {
 		return machine[state]{events: func(s state, may events[state]) {
 			may("the reader sends heartbeat", s.sent+1, s.sent < beats, func(s *state) { s.sent++ })
 			may("the peer acknowledges record", s.head, s.head < records, func(s *state) {
@@ -77,15 +77,15 @@ func TestStaleness(t *testing.T) {
 			watermark := 0
 			for i, held := range s.held {
 				may("the reader gets record", i, i < s.head, func(s *state) { s.held[i] = true })
-				if held && (watermark == i || plant == overGaps) {
+				if held && (watermark == i || bug == overGaps) {
 					watermark = i + 1
 				}
 			}
 			for n, heads := range s.said {
 				may("the peer hears heartbeat", n, n <= s.sent, func(s *state) { s.heard = max(s.heard, n) })
 				for head, said := range heads {
-					may("the reader takes echo", n, said && (watermark >= head || plant == withoutHead), func(s *state) {
-						if s.asOf = max(s.asOf, n); plant == byReceipt {
+					may("the reader takes echo", n, said && (watermark >= head || bug == withoutHead), func(s *state) {
+						if s.asOf = max(s.asOf, n); bug == byReceipt {
 							s.asOf = s.sent
 						}
 					})
@@ -117,7 +117,7 @@ func TestStalenessOfFollowers(t *testing.T) {
 		now, ackedAt int8
 		chain        [3]node
 	}
-	holdsWithoutBug(t, func(plant string) machine[state] {
+	holdsWithoutBug(t, func(bug string) machine[state] {
 		return machine[state]{state{ackedAt: never}, func(s state, may events[state]) {
 			may("the clock goes to", int(s.now)+1, s.now < end, func(s *state) { s.now++ })
 			may("a record is acknowledged at", int(s.now), s.ackedAt == never, func(s *state) { s.ackedAt = s.now })
@@ -132,9 +132,9 @@ func TestStalenessOfFollowers(t *testing.T) {
 				may("the parent answers node", i, !n.echoed, func(s *state) {
 					s.chain[i].echoed, s.chain[i].bound, s.chain[i].followsARecord = true, s.now-parent.asOf, parent.holds
 				})
-				inOrder := n.holds || !n.followsARecord || plant == overtakes
+				inOrder := n.holds || !n.followsARecord || bug == overtakes
 				may("the echo reaches node", i, n.echoed && inOrder, func(s *state) {
-					switch plant {
+					switch bug {
 					case noBound:
 						n.bound = 0
 					case byReceipt:
@@ -153,31 +153,31 @@ func TestStalenessOfFollowers(t *testing.T) {
 // it holds both records.
 func TestReady(t *testing.T) {
 	const all, ready = 0b011, 0b100 // the bits of a node's state, which heartbeats report
-	const anybody, unechoed, unheld = "any node can vouch", "old heartbeats count", "what is said need not be held"
+	const anybody, unechoed, unheld = "any node can be the source", "old heartbeats count", "what is said need not be held"
 	type state struct {
 		is   [3]uint8
 		said [3][8]bool // the states reported with an echo from this process run
 	}
-	holdsWithoutBug(t, func(plant string) machine[state] {
+	holdsWithoutBug(t, func(bug string) machine[state] {
 		start := state{is: [3]uint8{0b01, 0b10, 0}}
-		start.said[0][ready] = plant == unechoed // a heartbeat from before the node had its record
+		start.said[0][ready] = bug == unechoed // a heartbeat from before the node had its record
 		return machine[state]{start, func(s state, may events[state]) {
 			for i, is := range s.is {
 				may("a heartbeat leaves node", i, true, func(s *state) { s.said[i][is] = true })
-				vouched, allOfEach := false, true
+				hasSource, allOfEach := false, true
 				for _, peer := range []int{(i + 1) % 3, (i + 2) % 3} {
 					for _, record := range []uint8{0b01, 0b10} {
 						may("a record reaches node", i, s.is[peer]&record != 0, func(s *state) { s.is[i] |= record })
 					}
 					allOfIt := false
 					for word, said := range s.said[peer] {
-						if said && (uint8(word)&all&^is == 0 || plant == unheld) {
-							allOfIt, vouched = true, vouched || word&ready != 0 || plant == anybody
+						if said && (uint8(word)&all&^is == 0 || bug == unheld) {
+							allOfIt, hasSource = true, hasSource || word&ready != 0 || bug == anybody
 						}
 					}
 					allOfEach = allOfEach && allOfIt
 				}
-				may("ready is node", i, vouched || allOfEach, func(s *state) { s.is[i] |= ready })
+				may("ready is node", i, hasSource || allOfEach, func(s *state) { s.is[i] |= ready })
 			}
 		}, func(s state) bool {
 			return slices.ContainsFunc(s.is[:], func(is uint8) bool { return is&ready != 0 && is&all != all })
@@ -196,15 +196,15 @@ func TestReplay(t *testing.T) {
 		in    [messages]bool
 		wrong bool
 	}
-	holdsWithoutBug(t, func(plant string) machine[state] {
+	holdsWithoutBug(t, func(bug string) machine[state] {
 		return machine[state]{events: func(s state, may events[state]) {
 			for counter := range messages {
 				for path, name := range []string{"gossip brings", "NATS brings"} {
-					may(name, counter, s.top-counter < window || plant == tooOld, func(s *state) {
+					may(name, counter, s.top-counter < window || bug == tooOld, func(s *state) {
 						marks := &s.seen[counter%window]
-						admit := counter > s.top || !marks[path] && (!marks[1-path] || plant == onePath)
+						admit := counter > s.top || !marks[path] && (!marks[1-path] || bug == onePath)
 						for ; s.top < counter; s.top++ {
-							if plant != uncleared {
+							if bug != uncleared {
 								s.seen[(s.top+1)%window] = [2]bool{}
 							}
 						}

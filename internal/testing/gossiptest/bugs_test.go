@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-var plant = flag.Bool("sim.plant", false, "inject bugs and check that the tests find them; takes about 30 s per bug")
+var injectsBugs = flag.Bool("sim.bugs", false, "check that the tests find injected bugs; takes about 30 s per bug")
 
 // namedBugs holds one-line bugs that each break a rule of named members. gossip/rules.go defines the rules.
 var namedBugs = []bug{
@@ -27,15 +27,15 @@ var namedBugs = []bug{
 		"= m.pending.Known[m.self].Number + 1", "= 1"},
 	{"incarnations are not adopted (I2)", "gossip/internal/named/state.go",
 		"known.Before(e.Known) && isPlausible", "e.Name == m.self && known.Before(e.Known) && isPlausible"},
-	{"a new list is in force at once", "gossip/internal/named/reconfig.go", "after.IsMajority(caught) {",
+	{"a new list is in effect at once", "gossip/internal/named/reconfig.go", "after.IsMajority(caught) {",
 		"after.Names() != nil || after.IsMajority(caught) {"},
 	{"no W3", "gossip/internal/named/peer.go", "return s.knew[name] }", "return wire.Incarnation{} }"},
 	{"no R2", "gossip/internal/named/majority.go", "proof.config.Known, ", "(&wire.MemberConfig{}).Known, "},
 	{"one witness less (I1)", "gossip/internal/named/recovery.go", "(now, set&^self)", "(now, set|self)"},
-	{"a folder counts that is not whole (I3)", "gossip/internal/wire/memberconfig.go",
+	{"a data directory votes that is not intact (I3)", "gossip/internal/wire/memberconfig.go",
 		"r != nil && r.Intact && r.Cleared", "r != nil"},
 	{
-		"a new epoch builds on what a folder says that may have gone back",
+		"a new epoch builds on what a data directory says that may have gone back",
 		"gossip/named_membership.go",
 		"{ return b.MemberConfig.IsVoter() }",
 		"{ return b.MemberConfig != nil }",
@@ -104,7 +104,7 @@ var bugs = []bug{
 		"if now-e.current.since >= 0 {"},
 	{"a lead is believed by its highest reading", "gossip/expiryclock.go", "e.confirmed = e.current.lowest",
 		"e.confirmed = offset"},
-	{"a jump does not begin the trial anew",
+	{"a jump does not restart the trial",
 		"gossip/expiryclock.go", "if !e.ahead || contradicted || (offset-e.first).Abs() > rescind.MaxClockSkew {",
 		"if e.current.lowest = offset; !e.ahead {"},
 	{"a start forgets which clock was believed", "gossip/core.go", "c.buildReplication(now)",
@@ -128,30 +128,30 @@ var bugs = []bug{
 		"b.Merge(keyOwn, make([]byte, 8), nil)"},
 }
 
-// planted returns the source of the bug's file, with the bug injected.
-func (b bug) planted(t *testing.T, root string) string {
+// injected returns the source of the bug's file, with the bug injected.
+func (b bug) injected(t *testing.T, root string) string {
 	t.Helper()
 	source, err := os.ReadFile(filepath.Join(root, b.file))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if n := strings.Count(string(source), b.right); n != 1 {
-		t.Errorf("%s: %s has %q %d times; plant the bug anew", b.name, b.file, b.right, n)
+		t.Errorf("%s: %s has %q %d times; adapt the bug to the code", b.name, b.file, b.right, n)
 	}
 	return strings.Replace(string(source), b.right, b.wrong, 1)
 }
 
 // Every injected bug must match exactly one place in the current code.
-func TestBugsCanBePlanted(t *testing.T) {
+func TestBugsCanBeInjected(t *testing.T) {
 	for _, bug := range slices.Concat(bugs, namedBugs, replicaBugs, faultBugs) {
-		bug.planted(t, "../../..")
+		bug.injected(t, "../../..")
 	}
 }
 
 // Every injected bug must fail either the scenario for its rule or a random simulation.
-func TestSimFindsPlantedBugs(t *testing.T) {
-	if !*plant {
-		t.Skip("takes minutes; run it with -sim.plant")
+func TestSimFindsInjectedBugs(t *testing.T) {
+	if !*injectsBugs {
+		t.Skip("takes minutes; run it with -sim.bugs")
 	}
 	root, err := filepath.Abs("../../..")
 	if err != nil {
@@ -159,7 +159,7 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 	}
 	for _, bug := range slices.Concat(bugs, namedBugs, replicaBugs, faultBugs) {
 		t.Run(strings.ReplaceAll(bug.name, " ", "_"), func(t *testing.T) {
-			wrong := overlay(t, filepath.Join(root, bug.file), bug.planted(t, root))
+			wrong := overlay(t, filepath.Join(root, bug.file), bug.injected(t, root))
 			for _, search := range bug.searches() {
 				args := append([]string{"test", "-failfast", "-overlay", wrong, "."}, search...)
 				if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
