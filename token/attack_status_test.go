@@ -18,9 +18,9 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// refusedList asserts that a list is not taken, and so says nothing: neither
-// that a token is good nor, by a lie, that it is revoked.
-func refusedList(t *testing.T, serve func(s *listSite), change func(*TrustedIssuer)) {
+// wantListRefused asserts that the verifier fetches a status list and refuses it. A token that refers to the list then
+// gets ErrNotReady: it counts neither as valid nor as revoked.
+func wantListRefused(t *testing.T, serve func(s *listSite), change func(*TrustedIssuer)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := new(listSite)
@@ -38,19 +38,19 @@ func refusedList(t *testing.T, serve func(s *listSite), change func(*TrustedIssu
 	})
 }
 
-// lie serves a list that says that the token at index 0 is revoked.
-func lie(change func(claims map[string]string)) func(*listSite) {
+// serveRevoking serves a signed list that revokes the token at index 0. change edits the list's claims first.
+func serveRevoking(change func(claims map[string]string)) func(*listSite) {
 	return func(s *listSite) {
 		s.serve(listAt, func() string { return listToken(map[int]statuslist.Status{0: statuslist.Invalid}, change) })
 	}
 }
 
-// raw serves what make returns of a good list's payload.
-func raw(make func(payload string) string) func(*listSite) {
+// serveRaw passes the payload of a valid list to build, and serves the result.
+func serveRaw(build func(payload string) string) func(*listSite) {
 	return func(s *listSite) {
 		s.serve(listAt, func() string {
 			parts := strings.Split(listToken(nil, nil), ".")
-			return make(string(must(strict.Base64.DecodeString(parts[1]))))
+			return build(string(must(strict.Base64.DecodeString(parts[1]))))
 		})
 	}
 }
@@ -59,68 +59,93 @@ func TestAttackStatusListForAnotherURI(t *testing.T) {
 	for _, sub := range []string{
 		`"` + listPlace + `2"`, `"` + listAt + `/"`, `"HTTPS://issuer.example/statuslists/1"`, `["` + listAt + `"]`, "",
 	} {
-		refusedList(t, lie(func(c map[string]string) { c["sub"] = sub }), nil)
+		wantListRefused(t, serveRevoking(func(c map[string]string) { c["sub"] = sub }), nil)
 	}
 }
 
 func TestAttackStatusListTimes(t *testing.T) {
 	for name, change := range map[string]func(c map[string]string){
-		"expired":       func(c map[string]string) { c["exp"] = c["iat"] + "000"; c["exp"] = "946684700" },
-		"no iat":        func(c map[string]string) { c["iat"] = "" },
-		"of the future": func(c map[string]string) { c["iat"] = "1000000000" },
-		"not yet valid": func(c map[string]string) { c["nbf"] = "1000000000" },
-		"ttl of 0":      func(c map[string]string) { c["ttl"] = "0" },
-		"negative ttl":  func(c map[string]string) { c["ttl"] = "-1" },
-		"text as ttl":   func(c map[string]string) { c["ttl"] = `"60"` },
+		"expired":           func(c map[string]string) { c["exp"] = "946684700" },
+		"no iat":            func(c map[string]string) { c["iat"] = "" },
+		"iat in the future": func(c map[string]string) { c["iat"] = "1000000000" },
+		"nbf in the future": func(c map[string]string) { c["nbf"] = "1000000000" },
+		"ttl of 0":          func(c map[string]string) { c["ttl"] = "0" },
+		"negative ttl":      func(c map[string]string) { c["ttl"] = "-1" },
+		"ttl is a string":   func(c map[string]string) { c["ttl"] = `"60"` },
 	} {
-		t.Run(name, func(t *testing.T) { refusedList(t, lie(change), nil) })
+		t.Run(name, func(t *testing.T) { wantListRefused(t, serveRevoking(change), nil) })
 	}
 }
 
 func TestAttackStatusListForm(t *testing.T) {
 	big := base64.RawURLEncoding.EncodeToString(make([]byte, maxStatusTokenBytes))
 	for name, serve := range map[string]func(*listSite){
-		"none": raw(func(p string) string {
+		"alg none without a signature": serveRaw(func(p string) string {
 			return b64([]byte(`{"alg":"none","typ":"statuslist+jwt"}`)) + "." + b64([]byte(p)) + "."
 		}),
-		"none, signed":    raw(func(p string) string { return signHS(`{"alg":"none","typ":"statuslist+jwt"}`, p) }),
-		"no typ":          raw(func(p string) string { return signHS(`{"alg":"HS256"}`, p) }),
-		"an access token": raw(func(p string) string { return signHS(`{"alg":"HS256","typ":"at+jwt"}`, p) }),
-		"crit": raw(func(p string) string {
+		"alg none with a signature": serveRaw(func(p string) string {
+			return signHS(`{"alg":"none","typ":"statuslist+jwt"}`, p)
+		}),
+		"no typ": serveRaw(func(p string) string {
+			return signHS(`{"alg":"HS256"}`, p)
+		}),
+		"typ of an access token": serveRaw(func(p string) string {
+			return signHS(`{"alg":"HS256","typ":"at+jwt"}`, p)
+		}),
+		"unknown critical header": serveRaw(func(p string) string {
 			return signHS(`{"alg":"HS256","typ":"statuslist+jwt","crit":["x"],"x":1}`, p)
 		}),
-		"another's key": raw(func(p string) string {
+		"signed with an untrusted key": serveRaw(func(p string) string {
 			return sign(t, "ES256", testECKey(), `{"alg":"ES256","typ":"statuslist+jwt"}`, p)
 		}),
-		"changed": raw(func(p string) string {
+		"corrupted signature": serveRaw(func(p string) string {
 			s := signHS(`{"alg":"HS256","typ":"statuslist+jwt"}`, p)
 			return s[:len(s)-4] + "AAAA"
 		}),
-		"a page":    raw(func(string) string { return "<html>" }),
-		"too large": raw(func(string) string { return big }),
-		"members twice": raw(func(p string) string {
+		"HTML instead of a JWT": serveRaw(func(string) string { return "<html>" }),
+		"too large":             serveRaw(func(string) string { return big }),
+		"duplicate claim": serveRaw(func(p string) string {
 			return signHS(`{"alg":"HS256","typ":"statuslist+jwt"}`, strings.Replace(p, "{", `{"sub":"x",`, 1))
 		}),
-		"another issuer":    lie(func(c map[string]string) { c["iss"] = `"https://other.example"` }),
-		"no list":           lie(func(c map[string]string) { c["status_list"] = "" }),
-		"3 bits":            lie(func(c map[string]string) { c["status_list"] = `{"bits":3,"lst":"eNrbuRgAAhcBXQ"}` }),
-		"257 bits":          lie(func(c map[string]string) { c["status_list"] = `{"bits":257,"lst":"eNrbuRgAAhcBXQ"}` }),
-		"bits as text":      lie(func(c map[string]string) { c["status_list"] = `{"bits":"1","lst":"eNrbuRgAAhcBXQ"}` }),
-		"not compressed":    lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"uaM"}` }),
-		"cut short":         lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"eNrbuRgA"}` }),
-		"data behind":       lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"eNrbuRgAAhcBXQAA"}` }),
-		"standard alphabet": lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"eNrbuRgAAhcBXQ=="}` }),
-		"a list as status":  lie(func(c map[string]string) { c["status_list"] = `["eNrbuRgAAhcBXQ"]` }),
-		"names in other case": lie(func(c map[string]string) {
+		"another issuer": serveRevoking(func(c map[string]string) {
+			c["iss"] = `"https://other.example"`
+		}),
+		"no status_list": serveRevoking(func(c map[string]string) {
+			c["status_list"] = ""
+		}),
+		"3 bits per status": serveRevoking(func(c map[string]string) {
+			c["status_list"] = `{"bits":3,"lst":"eNrbuRgAAhcBXQ"}`
+		}),
+		"257 bits per status": serveRevoking(func(c map[string]string) {
+			c["status_list"] = `{"bits":257,"lst":"eNrbuRgAAhcBXQ"}`
+		}),
+		"bits is a string": serveRevoking(func(c map[string]string) {
+			c["status_list"] = `{"bits":"1","lst":"eNrbuRgAAhcBXQ"}`
+		}),
+		"lst is not compressed": serveRevoking(func(c map[string]string) {
+			c["status_list"] = `{"bits":1,"lst":"uaM"}`
+		}),
+		"lst is truncated": serveRevoking(func(c map[string]string) {
+			c["status_list"] = `{"bits":1,"lst":"eNrbuRgA"}`
+		}),
+		"lst has trailing data": serveRevoking(func(c map[string]string) {
+			c["status_list"] = `{"bits":1,"lst":"eNrbuRgAAhcBXQAA"}`
+		}),
+		"lst has base64 padding": serveRevoking(func(c map[string]string) {
+			c["status_list"] = `{"bits":1,"lst":"eNrbuRgAAhcBXQ=="}`
+		}),
+		"status_list is an array": serveRevoking(func(c map[string]string) {
+			c["status_list"] = `["eNrbuRgAAhcBXQ"]`
+		}),
+		"members differ only in case": serveRevoking(func(c map[string]string) {
 			c["status_list"] = `{"Bits":1,"bits":1,"lst":"eNrbuRgAAhcBXQ"}`
 		}),
 	} {
-		t.Run(name, func(t *testing.T) { refusedList(t, serve, nil) })
+		t.Run(name, func(t *testing.T) { wantListRefused(t, serve, nil) })
 	}
 }
 
-// TestAttackStatusListZipBomb: 64 MiB of zeros in some 300 KB are unpacked no further
-// than the bound.
+// The list has 64 MiB of zeros, compressed to about 300 KB. The verifier must stop decompressing at its limit.
 func TestAttackStatusListZipBomb(t *testing.T) {
 	var b bytes.Buffer
 	w := must(zlib.NewWriterLevel(&b, zlib.BestSpeed))
@@ -134,7 +159,7 @@ func TestAttackStatusListZipBomb(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	synctest.Test(t, func(t *testing.T) {
 		s := new(listSite)
-		lie(func(c map[string]string) { c["status_list"] = bomb })(s)
+		serveRevoking(func(c map[string]string) { c["status_list"] = bomb })(s)
 		v := listVerifier(t, s, io.Discard, nil)
 		defer v.Close()
 		v.Verify(referring(listAt, 0))
@@ -142,7 +167,7 @@ func TestAttackStatusListZipBomb(t *testing.T) {
 		_, err := v.Verify(referring(listAt, 0))
 		wantError(t, err, ErrNotReady)
 		if n := s.visits(listAt); n != 1 {
-			t.Errorf("it was fetched %d times", n)
+			t.Errorf("the list was fetched %d times, want once", n)
 		}
 	})
 	runtime.ReadMemStats(&after)
@@ -193,8 +218,7 @@ func TestAttackStatusIndex(t *testing.T) {
 	})
 }
 
-// TestAttackStatusURI: what a token refers to is fetched only from where the
-// issuer's lists are. A signed token may still say anything.
+// A signed token may name any URI. The verifier fetches only those that the issuer's StatusLists allow.
 func TestAttackStatusURI(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := new(listSite)
@@ -241,7 +265,7 @@ func TestAttackStatusListRedirect(t *testing.T) {
 		"https://evil.example/statuslists/1", "http://169.254.169.254/", "https://issuer.example/admin",
 		listPlace + "../admin", listAt,
 	} {
-		refusedList(t, func(s *listSite) {
+		wantListRefused(t, func(s *listSite) {
 			s.redirect(listAt, to)
 			s.serve("https://evil.example/statuslists/1", func() string { return listToken(nil, nil) })
 			s.serve("https://issuer.example/admin", func() string { return listToken(nil, nil) })
@@ -259,8 +283,8 @@ func TestAttackStatusListRedirect(t *testing.T) {
 	})
 }
 
-// TestAttackStatusListRollback: who can only replay can't take back what was
-// revoked. Nodes that publish the same list may differ by their clocks.
+// An attacker who replays an old list cannot undo a revocation. A slightly older list is accepted, because the nodes
+// that publish a list may have different clocks.
 func TestAttackStatusListRollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := new(listSite)
@@ -280,23 +304,23 @@ func TestAttackStatusListRollback(t *testing.T) {
 		}
 		// Steps within the leeway don't add up.
 		newest := rescind.MillisOf(time.Now()).Add(-10 * time.Minute) // when fresh was issued
-		for back, taken := range []bool{true, true, false, false} {
+		for steps, isAccepted := range []bool{true, true, false, false} {
 			s.serve(listAt, func() string {
-				return listToken(map[int]statuslist.Status{back: statuslist.Invalid}, func(c map[string]string) {
-					c["iat"] = string(strict.NumericDate(newest.Add(time.Duration(-back) * 3 * time.Second)))
+				return listToken(map[int]statuslist.Status{steps: statuslist.Invalid}, func(c map[string]string) {
+					c["iat"] = string(strict.NumericDate(newest.Add(time.Duration(-steps) * 3 * time.Second)))
 				})
 			})
 			advance(3 * time.Minute)
 			synctest.Wait()
-			_, err := v.Verify(referring(listAt, back))
-			if (err != nil) != taken {
-				t.Errorf("a list %d s older: %v", 3*back, err)
+			_, err := v.Verify(referring(listAt, steps))
+			if (err != nil) != isAccepted {
+				t.Errorf("a list %d s older: %v", 3*steps, err)
 			}
 		}
 	})
 }
 
-// TestAttackTooManyStatusLists: an issuer can't fill the memory.
+// An issuer cannot fill the memory with many lists, or with large ones.
 func TestAttackTooManyStatusLists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
@@ -315,7 +339,7 @@ func TestAttackTooManyStatusLists(t *testing.T) {
 		_, err := v.Verify(referring(fmt.Sprint(listPlace, 2*maxStatusLists-1), 0))
 		wantError(t, err, ErrNotReady)
 		if n := strings.Count(log.String(), "too many"); n != 1 {
-			t.Errorf("it was told %d times", n)
+			t.Errorf("the limit was logged %d times, want once", n)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
@@ -339,8 +363,7 @@ func TestAttackTooManyStatusLists(t *testing.T) {
 	})
 }
 
-// TestAttackStatusOfAnotherIssuer: the lists and the published entries of one
-// issuer say nothing about tokens of another.
+// The lists and the published entries of one issuer do not apply to the tokens of another.
 func TestAttackStatusOfAnotherIssuer(t *testing.T) {
 	n := newNode(time.Now)
 	mine, other := hsIssuer(), hsIssuer()
@@ -355,20 +378,20 @@ func TestAttackStatusOfAnotherIssuer(t *testing.T) {
 	foreign, err := v.Verify(signHS(hsHeader, strings.Replace(payload, testIssuer, other.Issuer, 1)))
 	wantError(t, err, nil)
 	if _, ok := foreign.Published(foreign.This()); ok {
-		t.Error("a token can revoke the entry of another issuer's")
+		t.Error("a token can revoke an entry in another issuer's list")
 	}
 }
 
-// TestAttackStatusListsAtOnce: many lists of a slow server are not in memory together.
+// The verifier limits its concurrent fetches, so that a slow server cannot make it buffer many lists at once.
 func TestAttackStatusListsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := new(listSite)
-		var under, most, done atomic.Int64
+		var running, peak, done atomic.Int64
 		for i := range maxStatusLists {
 			s.serve(fmt.Sprint(listPlace, i), func() string {
-				most.Store(max(most.Load(), under.Add(1)))
+				peak.Store(max(peak.Load(), running.Add(1)))
 				time.Sleep(5 * time.Second)
-				under.Add(-1)
+				running.Add(-1)
 				done.Add(1)
 				return ""
 			})
@@ -381,8 +404,8 @@ func TestAttackStatusListsAtOnce(t *testing.T) {
 			synctest.Wait()
 		}
 		advance(10 * time.Minute)
-		if most.Load() > maxStatusFetches || done.Load() < maxStatusLists {
-			t.Errorf("%d at once, %d in all", most.Load(), done.Load())
+		if peak.Load() > maxStatusFetches || done.Load() < maxStatusLists {
+			t.Errorf("%d lists were fetched at once, and %d in all", peak.Load(), done.Load())
 		}
 	})
 }

@@ -25,10 +25,10 @@ func TestLegacyRecordsNeedTheKey(t *testing.T) {
 		Set: n.set, LegacyKey: n.set.LegacyKey, Snapshots: 4,
 		State: func() follow.ParentState { return follow.ParentState{} },
 	})
-	n.holds(0)
+	n.publishPosition(0)
 	askBoth := func() *httptest.ResponseRecorder {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, Path, nil)
-		r.Header.Set("Authorization", "Bearer "+secret)
+		r.Header.Set("Authorization", "Bearer "+readerToken)
 		r.Header.Set(AcceptLegacy, "1")
 		Serve(w, r, n, context.Background())
 		return w
@@ -50,11 +50,11 @@ func TestLegacyRecordsNeedTheKey(t *testing.T) {
 	if _, err := reading.Next(); !errors.Is(err, follow.ErrLegacy) {
 		t.Errorf("a reading without the key goes on: %v", err)
 	}
-	w := ask(n, "", secret)
+	w := requestFeed(n, "", readerToken)
 	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "upgrade") {
 		t.Errorf("a reader without %s gets %d %s", AcceptLegacy, w.Code, w.Body)
 	}
-	if w := askBoth(); records(t, w) != 1 || w.Header().Get(LegacyKey) != base64.StdEncoding.EncodeToString(key[:]) {
+	if w := askBoth(); countRecords(t, w) != 1 || w.Header().Get(LegacyKey) != base64.StdEncoding.EncodeToString(key[:]) {
 		t.Errorf("a reader with %s gets %v", AcceptLegacy, w.Header())
 	}
 }
