@@ -68,14 +68,14 @@ func TestAttackKeyForAnotherPurpose(t *testing.T) {
 			set := jwksOf(jwk(public, "other", change), jwk(public, "mine", nil))
 			s, err := jwks.Parse(set)
 			if strings.Contains(name, " enc") { // a file may hold encryption keys
-				if err != nil || s.Len() != 1 || s.ByKID("mine") == nil {
+				if err != nil || s.Len() != 1 || s.Keys[0].KeyID != "mine" {
 					t.Errorf("in a file: %v, error %v", s, err)
 				}
 			} else if !errors.Is(err, jwks.ErrForeign) {
 				t.Errorf("in a file: error is %v", err)
 			}
 			s, err = jwks.ParseFetched(set)
-			if err != nil || s.Len() != 1 || s.ByKID("mine") == nil {
+			if err != nil || s.Len() != 1 || s.Keys[0].KeyID != "mine" {
 				t.Errorf("from a URL: %v, error %v", s, err)
 			}
 		})

@@ -113,7 +113,7 @@ func TestKeysOfEveryIllegalShape(t *testing.T) {
 			if leaked != (err != nil) {
 				t.Errorf("from a URL: error is %v", err)
 			}
-			if err == nil && (fetched.Len() != 1 || fetched.ByKID("good") == nil || len(fetched.Skipped) != 1) {
+			if err == nil && (fetched.Len() != 1 || fetched.Keys[0].KeyID != "good" || len(fetched.Skipped) != 1) {
 				t.Errorf("from a URL: %d keys, %v skipped", fetched.Len(), fetched.Skipped)
 			}
 		})

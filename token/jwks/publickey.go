@@ -98,14 +98,6 @@ func (s *Set) Len() int { return len(s.Keys) }
 // IgnoresKID reports whether the keys have no kids, so that [Set.Find] accepts a token with any kid.
 func (s *Set) IgnoresKID() bool { return s.nameless }
 
-// ByKID returns the first key with the given kid, or nil.
-func (s *Set) ByKID(kid string) *Key {
-	if named := s.named[kid]; len(named) > 0 {
-		return named[0]
-	}
-	return nil
-}
-
 // Equal reports whether s and o hold the same keys in the same order.
 func (s *Set) Equal(o *Set) bool {
 	return slices.EqualFunc(s.Keys, o.Keys, (*Key).equal) && slices.Equal(s.Skipped, o.Skipped)

@@ -54,7 +54,8 @@ func TestPublishedKeysArePublic(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if k := set.ByKID(keys.current().kid); k == nil || k.Algorithm != "ES256" {
+	found, err := set.Find(keys.current().kid, "ES256", jwks.Algorithms["ES256"])
+	if err != nil || found[0].Algorithm != "ES256" {
 		t.Errorf("published %s", published)
 	}
 }

@@ -110,7 +110,7 @@ func TestEachAlgorithm(t *testing.T) {
 			t.Errorf("%s: two signatures differ", algorithm)
 		}
 		at := strings.LastIndexByte(a, '.')
-		key := published.ByKID(keys.current().kid)
+		key := must(published.Find(keys.current().kid, algorithm, jwks.Algorithms[algorithm]))[0]
 		sig := must(base64.RawURLEncoding.DecodeString(a[at+1:]))
 		if err := jwks.Algorithms[algorithm].Method.Verify(
 			a[:at],
