@@ -8,8 +8,10 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// parseJSON returns valid JSON as the tree that the same document in YAML has. The YAML parser refuses some valid
-// JSON, such as \/, surrogate pairs and tabs.
+// parseJSON converts a valid JSON document to a YAML tree with line numbers, so that one decoder serves both formats.
+//
+// The YAML parser reads most JSON itself, but refuses an escaped surrogate pair such as "\ud83d\ude00". Python's
+// json.dumps writes an emoji in that way.
 func parseJSON(b []byte) (*yaml.Node, error) {
 	p := jsonParser{decoder: json.NewDecoder(bytes.NewReader(b)), text: b, line: 1}
 	p.decoder.UseNumber()
