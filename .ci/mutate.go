@@ -76,7 +76,7 @@ func read(file, word string) (chosen []mutation, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var unfit error
+	var stale error
 	for paragraph := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n\n") {
 		if strings.HasPrefix(paragraph, "#") {
 			continue
@@ -86,13 +86,13 @@ func read(file, word string) (chosen []mutation, err error) {
 			err = m.apply(make(map[string]string), "x")
 		}
 		if err != nil {
-			unfit = errors.Join(unfit, fmt.Errorf("%s: %w", m.what, err))
+			stale = errors.Join(stale, fmt.Errorf("%s: %w", m.what, err))
 		}
 		if strings.Contains(m.what+" "+m.dir+" "+m.tests, word) {
 			chosen = append(chosen, m)
 		}
 	}
-	return chosen, unfit
+	return chosen, stale
 }
 
 func parse(paragraph string) (m mutation, err error) {

@@ -44,7 +44,7 @@ func (stream) OutageKind(outage error) durable.OutageKind {
 		return durable.OutageLost
 	case is(sharedlog.ErrDenied, sharedlog.ErrRefused, sharedlog.ErrTooOld, sharedlog.ErrOff, sharedlog.ErrQuota,
 		sharedlog.ErrWrongStream, sharedlog.ErrMayNotSync):
-		return durable.OutageUnfit
+		return durable.OutageMisconfigured
 	}
 	return durable.OutageAway
 }

@@ -257,14 +257,14 @@ func (c *client) pick() token {
 	}
 }
 
-// check asks node i about a token, and for at most so much staleness. With 200, the node vouches for that bound.
+// check asks node i about a token, and allows a staleness of atMost. With 200, the node claims to be within that bound.
 func (c *client) check(i int, t token, atMost time.Duration, isAudit bool) {
 	answer, _ := c.nodes[i].Ask(t.Token, t.Raw, "Rescind-Max-Staleness", atMost.String())
 	answer.Lag = atMost
 	answer.IsAudit = isAudit
 	c.Judge.Hear(answer)
 	if answer.Status == http.StatusOK && !isAudit {
-		c.coverage.noteVouched(i)
+		c.coverage.noteBoundedAccept(i)
 	}
 }
 

@@ -15,7 +15,7 @@ type coverage struct {
 	mu            sync.Mutex     // mu guards the fields below.
 	called, acked map[string]int // These count the revocations of each entrance.
 	bounded       int            // So many acknowledged revocations were covered by the staleness bound.
-	hasVouched    [nodes]bool    // The node has accepted a token within a bound.
+	hasAccepted   [nodes]bool    // The node has accepted a token within a bound.
 }
 
 func newCoverage() *coverage { return &coverage{called: map[string]int{}, acked: map[string]int{}} }
@@ -32,10 +32,10 @@ func (c *coverage) noteRevocation(entrance string, result outcome, isBounded boo
 	}
 }
 
-func (c *coverage) noteVouched(node int) {
+func (c *coverage) noteBoundedAccept(node int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.hasVouched[node] = true
+	c.hasAccepted[node] = true
 }
 
 // The methods below are for the end of a run, when no request is under way.
@@ -55,9 +55,9 @@ func (c *coverage) gaps() (gaps []string) {
 	if c.bounded == 0 {
 		gaps = append(gaps, "the bound covered no revocation")
 	}
-	for node, hasVouched := range c.hasVouched {
-		if !hasVouched {
-			gaps = append(gaps, fmt.Sprintf("node %d never vouched for a bound", node))
+	for node, hasAccepted := range c.hasAccepted {
+		if !hasAccepted {
+			gaps = append(gaps, fmt.Sprintf("node %d never accepted a token within a bound", node))
 		}
 	}
 	for _, e := range allEntrances() {
@@ -83,7 +83,7 @@ func TestCoverageFindsGaps(t *testing.T) {
 		c.noteRevocation(byID.name, failed, false)
 	}
 	for node := range nodes - 1 {
-		c.noteVouched(node)
+		c.noteBoundedAccept(node)
 	}
 	if got := c.gaps(); len(got) != 4 {
 		t.Errorf("nothing acknowledged or covered, a silent node and a failing entrance: %v", got)
@@ -92,7 +92,7 @@ func TestCoverageFindsGaps(t *testing.T) {
 	for range enoughCalls {
 		c.noteRevocation(byID.name, confirmed, true)
 	}
-	c.noteVouched(nodes - 1)
+	c.noteBoundedAccept(nodes - 1)
 	if got := c.gaps(); len(got) != 0 {
 		t.Errorf("a good run: %v", got)
 	}

@@ -34,7 +34,7 @@ func inHub(c *cluster.Config) { c.SharedLog.Domain = "hub" }
 // TestLimitsAndTopologies runs the transport, the shared log and the one-time buckets against real servers. Either all
 // of them work, or the node reports a reason that names the limit.
 func TestLimitsAndTopologies(t *testing.T) {
-	const unfit, strict = cluster.ReasonStoreUnfit, cluster.ReasonStrictUnusable
+	const unusableStore, strict = cluster.ReasonStoreUnfit, cluster.ReasonStrictUnusable
 	for _, row := range []struct {
 		name     string
 		site     site
@@ -67,17 +67,17 @@ func TestLimitsAndTopologies(t *testing.T) {
 			replicas: 3, long: true},
 		{name: "only tier R3", site: hosted(3, jwt.JetStreamTieredLimits{"R3": tier}), replicas: 3, long: true},
 
-		{name: "log: max_file", site: account("jetstream { max_file: 1MB }"), reason: unfit, names: "max_file"},
+		{name: "log: max_file", site: account("jetstream { max_file: 1MB }"), reason: unusableStore, names: "max_file"},
 		{name: "log: stream size", site: account("jetstream { disk_max_stream_bytes: 1MB }"),
-			reason: unfit, names: "disk_max_stream_bytes"},
+			reason: unusableStore, names: "disk_max_stream_bytes"},
 		{name: "log: no tier", site: hosted(1, jwt.JetStreamTieredLimits{"R3": tier}),
-			reason: unfit, names: "store.replicas"},
-		{name: "log: no domain", site: leaf(""), reason: unfit, names: "store.domain"},
-		{name: "log: old server", site: old, reason: unfit, names: "too old"},
+			reason: unusableStore, names: "store.replicas"},
+		{name: "log: no domain", site: leaf(""), reason: unusableStore, names: "store.domain"},
+		{name: "log: old server", site: old, reason: unusableStore, names: "too old"},
 		{name: "log: max_subscriptions", site: configured(withJetStream + "max_subscriptions: 1"),
-			reason: unfit, names: "max_subscriptions"},
+			reason: unusableStore, names: "max_subscriptions"},
 		{name: "log: no right to pull", site: denying(`publish: {deny: "$JS.API.CONSUMER.MSG.NEXT.>"}`),
-			reason: unfit, names: "CONSUMER.MSG.NEXT"},
+			reason: unusableStore, names: "CONSUMER.MSG.NEXT"},
 
 		{name: "transport: max_connections", site: configured(withJetStream + "max_connections: 1"),
 			reason: cluster.ReasonNoTransport, names: "max_connections"},

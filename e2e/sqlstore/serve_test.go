@@ -169,7 +169,7 @@ func TestSessionStaysUntilTheNewLoginWorks(t *testing.T) {
 	})
 }
 
-func TestUnfitURLIsNotFollowed(t *testing.T) {
+func TestUnusableURLIsNotFollowed(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		base, _, _ := strings.Cut(d.URL(), "?")
 		whole := base + "?sslmode=prefer"

@@ -218,7 +218,7 @@ func (r *Remote) logSkipped(skipped []Skipped) {
 	}
 	for _, s := range skipped[:min(len(skipped), maxSkipWarnings)] {
 		r.log.Warn("a key of the issuer can't be used, and tokens that it signed are refused; the others are in use",
-			"position", s.Position, "unfit-keys", len(skipped), "reason", s.Reason)
+			"position", s.Position, "unusable-keys", len(skipped), "reason", s.Reason)
 	}
 }
 

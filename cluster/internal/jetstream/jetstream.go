@@ -144,8 +144,8 @@ func (l *Store) warnings() (reasons []store.Reason) {
 
 // outageReasons has the reason that Status gives for each kind of outage of the stream.
 var outageReasons = [...]store.ReasonKind{
-	durable.OutageAway:  store.ReasonStoreAway,
-	durable.OutageFull:  store.ReasonStoreFull,
-	durable.OutageLost:  store.ReasonStoreLost,
-	durable.OutageUnfit: store.ReasonStoreUnfit,
+	durable.OutageAway:          store.ReasonStoreAway,
+	durable.OutageFull:          store.ReasonStoreFull,
+	durable.OutageLost:          store.ReasonStoreLost,
+	durable.OutageMisconfigured: store.ReasonStoreUnfit,
 }

@@ -134,7 +134,7 @@ type Plan struct {
 	Ack        rescind.Ack
 	Reason     string
 	Warnings   []string // reasons why the revocation may have no effect
-	ByName     bool     // The operator has typed the identifier, so no token vouches for it.
+	ByName     bool     // The operator has typed the identifier, so it comes from no verified token.
 
 	// Action is copied from the Form. If it is set, only the Key of the field Revocation is used, and Until is copied
 	// from the Form too.

@@ -1,5 +1,5 @@
-// Puts what the server has rendered anew into the page. The server renders
-// everything; without this script the page loads itself again.
+// Updates the page with the HTML that the server sends. The server renders
+// everything; without this script the page reloads itself.
 "use strict";
 
 const state = document.getElementById("live-state");

@@ -48,7 +48,7 @@ func TestConsumeByTheBearer(t *testing.T) {
 	apitest.WantProblem(t, r.Do("POST", apitest.ConsumePath, raw, "application/json", other), problem.Admin, "")
 	apitest.WantProblem(t, r.Do("POST", apitest.ConsumePath, "", "application/json", other), problem.Admin, "")
 	if used := len(r.Node.Records); used != 0 {
-		t.Errorf("%d tokens were used up by who does not have them", used)
+		t.Errorf("%d tokens were consumed by a caller who does not hold them", used)
 	}
 }
 

@@ -85,10 +85,10 @@ type OutageKind uint8
 
 // These are the kinds of outage.
 const (
-	OutageAway  OutageKind = iota // The servers do not answer.
-	OutageFull                    // The stream has reached its size limit.
-	OutageLost                    // The stream was replaced, or has lost records.
-	OutageUnfit                   // The servers or the stream are set up in a way that the node cannot use.
+	OutageAway          OutageKind = iota // The servers do not answer.
+	OutageFull                            // The stream has reached its size limit.
+	OutageLost                            // The stream was replaced, or has lost records.
+	OutageMisconfigured                   // The servers or the stream are set up in a way that the node cannot use.
 )
 
 // BucketOptions is what the buckets need besides the node's settings.

@@ -57,9 +57,8 @@ type Config struct {
 	// already exist in the server's own domain take precedence.
 	Domain string
 
-	// Buckets is over how many buckets the digests are spread. 0 means
-	// defaults.Buckets; at most defaults.MaxBuckets. It can be changed only by deleting
-	// the buckets once every token that was used has lapsed.
+	// Buckets is the number of buckets over which the digests are spread. 0 means defaults.Buckets, and the maximum is
+	// defaults.MaxBuckets. To change it, delete the buckets after every consumed token has expired.
 	Buckets int
 
 	// Replicas is how many servers hold each bucket: 1, 3 or 5. 0 means 1. With

@@ -52,7 +52,7 @@
 //	the server comes back older, or     Trouble wraps ErrLost; Follow reads again from the beginning, and one
 //	somebody removes messages           of the nodes that run writes back what is missing
 //	the stream is deleted, or made      nobody writes to the new one by mistake: its subjects hold a random
-//	anew, under running nodes           name. Trouble says so; the nodes go on answering from memory
+//	again, under running nodes          name. Trouble says so; the nodes go on answering from memory
 //	servers lose power                  nothing is lost if they sync each write, which NATS does not by
 //	                                    default; Load returns ErrMayNotSync unless told that they do
 //

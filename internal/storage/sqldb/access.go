@@ -88,7 +88,7 @@ func (p *Pool) RepairAccess(ctx context.Context) (Repair, error) {
 }
 
 // ErrHidden reports row-level security without a policy, under which a table looks empty and refuses every row.
-const ErrHidden Unfit = "row-level security hides tables from this role, whatever its rights"
+const ErrHidden PermanentError = "row-level security hides tables from this role, whatever its rights"
 
 // CheckVisible returns ErrHidden, with the statements that cure it, if one of these tables is hidden from this role. It
 // changes nothing, and asks nothing of a server that has never answered.

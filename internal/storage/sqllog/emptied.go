@@ -14,8 +14,8 @@ import (
 // row. So a log without rows has been emptied if the list has settings. The rows of the other tables prove nothing,
 // because a first start writes them before its hello, and may crash in between.
 
-const errEmptied = sqldb.Unfit("all rows of this list were deleted from rescind_log, and no running replica holds " +
-	"its logouts and suspensions; restore the table, or end all tokens with " + endAllTokens + " and repeat the " +
+const errEmptied = sqldb.PermanentError("all rows of this list were deleted from rescind_log, and no running replica " +
+	"holds its logouts and suspensions; restore the table, or end all tokens with " + endAllTokens + " and repeat the " +
 	"suspensions")
 
 // checkEmptyLog is for a start that has read a log without rows. It returns errEmptied if the log has been emptied, and

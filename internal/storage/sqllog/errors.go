@@ -10,34 +10,36 @@ import (
 )
 
 const (
-	errNotReadBack = sqldb.Unfit("this replica cannot read the row that it has written; send all statements to one " +
-		"primary, and give the role the rights listed in docs/library/database.md")
+	errNotReadBack = sqldb.PermanentError("this replica cannot read the row that it has written; send all statements " +
+		"to one primary, and give the role the rights listed in docs/library/database.md")
 
-	errOtherKey = sqldb.Unfit("the database holds the revocations of a cluster with this name and another key; use " +
-		"the key of its other replicas, or none if they have none. Another application, or one whose key is lost, needs " +
-		"its own RESCIND_CLUSTER_NAME. " + newNameCosts)
+	errOtherKey = sqldb.PermanentError("the database holds the revocations of a cluster with this name and another " +
+		"key; use the key of its other replicas, or none if they have none. Another application, or one whose key is " +
+		"lost, needs its own RESCIND_CLUSTER_NAME. " + newNameCosts)
 
-	errReplaced = sqldb.Unfit("the database holds another list under this name, as after the restore of another " +
-		"database's dump, so this replica answers no check. Restart it to join that list. That gives up the logouts of " +
-		"the former list, so if those matter, restore the former list instead")
+	errReplaced = sqldb.PermanentError("the database holds another list under this name, as after the restore of " +
+		"another database's dump, so this replica answers no check. Restart it to join that list. That gives up the " +
+		"logouts of the former list, so if those matter, restore the former list instead")
 
-	errNewerKey = sqldb.Unfit("another replica uses a newer cluster key; restart this replica with the latest key file")
+	errNewerKey = sqldb.PermanentError("another replica uses a newer cluster key; restart this replica with the latest " +
+		"key file")
 
-	errIncomplete = sqldb.Unfit("the list may be incomplete, because rows of rescind_log are missing, damaged or hidden " +
-		"from this role; start a further replica, which repairs the table or names the fault, and try again")
+	errIncomplete = sqldb.PermanentError("the list may be incomplete, because rows of rescind_log are missing, damaged " +
+		"or hidden from this role; start a further replica, which repairs the table or names the fault, and try again")
 
-	errDamaged = sqldb.Unfit("a row cannot be decrypted, and no running replica holds its logouts; restore the table, " +
-		"or delete the row and then end all tokens with " + endAllTokens)
+	errDamaged = sqldb.PermanentError("a row cannot be decrypted, and no running replica holds its logouts; restore " +
+		"the table, or delete the row and then end all tokens with " + endAllTokens)
 
-	errGap = sqldb.Unfit("rows were deleted from rescind_log, and no running replica holds their logouts; restore the " +
-		"table, or end all tokens with " + endAllTokens)
+	errGap = sqldb.PermanentError("rows were deleted from rescind_log, and no running replica holds their logouts; " +
+		"restore the table, or end all tokens with " + endAllTokens)
 )
 
 const endAllTokens = "'rescind revoke --scope iss --database URL'"
 
 const newNameCosts = "A new name starts an empty list, which logs all users out, and has none of the suspensions"
 
-var errNewerFormat = fmt.Errorf("%w: %w", sqldb.Unfit("the tables rescind_* have a newer format"), durable.ErrFormat)
+var errNewerFormat = fmt.Errorf("%w: %w",
+	sqldb.PermanentError("the tables rescind_* have a newer format"), durable.ErrFormat)
 
 var errNoClusterRow = errors.New("rescind_clusters lacks the row of this list")
 

@@ -150,7 +150,7 @@ func (r *replica) run(ctx context.Context, workers *sync.WaitGroup) {
 	tick := time.NewTimer(0)
 	defer tick.Stop()
 	var tickedAt time.Duration
-	r.vouch()
+	r.reportRead()
 	for {
 		select {
 		case <-ctx.Done():
@@ -158,7 +158,7 @@ func (r *replica) run(ctx context.Context, workers *sync.WaitGroup) {
 		case event := <-r.events:
 			event()
 		case <-r.hasRead:
-			r.vouch()
+			r.reportRead()
 		case <-tick.C:
 			r.core.Tick(r.cfg.Steady(), rescind.MillisOf(time.Now()))
 			tickedAt = r.cfg.Steady()
@@ -179,7 +179,7 @@ func (r *replica) run(ctx context.Context, workers *sync.WaitGroup) {
 	}
 }
 
-func (r *replica) vouch() {
+func (r *replica) reportRead() {
 	held, asOf := r.Held()
 	positions := make(map[gossip.Origin]gossip.Position, len(held))
 	for origin, at := range held {

@@ -54,12 +54,12 @@ func (p pool) findList(ctx context.Context, givenKey []byte) (sighting, error) {
 	case found.keyCheck == nil:
 		return sighting{}, p.noList(ctx)
 	case givenKey != nil && !found.fits(givenKey, p.cluster):
-		return sighting{}, sqldb.Unfit("the list in the database has another key; use the key of its replicas")
+		return sighting{}, sqldb.PermanentError("the list in the database has another key; use the key of its replicas")
 	case givenKey != nil:
 		found.key = givenKey
 	case found.key == nil:
-		return sighting{}, sqldb.Unfit("the database does not store the list's key; set RESCIND_CLUSTER_KEY to the " +
-			"key that the replicas use")
+		return sighting{}, sqldb.PermanentError("the database does not store the list's key; set RESCIND_CLUSTER_KEY to " +
+			"the key that the replicas use")
 	}
 	return found, nil
 }
@@ -88,10 +88,11 @@ func (p pool) inspect(ctx context.Context, givenKey []byte, now func() time.Time
 }
 
 const (
-	errNoSettings = sqldb.Unfit("no replica has recorded its settings in rescind_settings; start one of this release")
+	errNoSettings = sqldb.PermanentError("no replica has recorded its settings in rescind_settings; start one of this " +
+		"release")
 
-	errWrongClock = sqldb.Unfit("synchronise the clocks, or a logout would miss recent tokens or refuse new ones: " +
-		"this machine's clock differs from the database's")
+	errWrongClock = sqldb.PermanentError("synchronise the clocks, or a logout would miss recent tokens or refuse new " +
+		"ones: this machine's clock differs from the database's")
 )
 
 // noList returns the error for a list that does not exist, with the lists that the user may have meant.
@@ -100,7 +101,7 @@ func (p pool) noList(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	missing := sqldb.Unfit(fmt.Sprintf("the database %s has no list with the name %q", server.Name, p.cluster))
+	missing := sqldb.PermanentError(fmt.Sprintf("the database %s has no list with the name %q", server.Name, p.cluster))
 	if others, _ := otherLists(ctx, p); len(others) > 0 {
 		return fmt.Errorf("%w; it has %q, so set RESCIND_CLUSTER_NAME", missing, others)
 	}

@@ -158,7 +158,7 @@ func CredsDoor(t testing.TB, lifetime time.Duration, change func(*server.Options
 	operator, operatorPublic, _ := keys(t, nkeys.PrefixByteOperator)(0)
 	accounts := keys(t, nkeys.PrefixByteAccount)
 	account, accountPublic, _ := accounts(0)
-	stranger, _, _ := accounts(Wrong)
+	otherAccount, _, _ := accounts(Wrong)
 	users := keys(t, nkeys.PrefixByteUser)
 	d := &Door{
 		Name: "credentials", Login: natsconn.Login{CredsFile: file},
@@ -172,7 +172,7 @@ func CredsDoor(t testing.TB, lifetime time.Duration, change func(*server.Options
 		}
 		signer := account
 		if g == Wrong {
-			signer = stranger
+			signer = otherAccount
 		}
 		token, err1 := claims.Encode(signer)
 		creds, err2 := jwt.FormatUserConfig(token, []byte(seed))

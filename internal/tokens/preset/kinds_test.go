@@ -133,7 +133,7 @@ func TestBothIssuerURLsOfCognito(t *testing.T) {
 		}
 		for _, iss := range names {
 			if got := s.verified(from(iss, "8").access).Token.Issuer; got != iss {
-				t.Errorf("a token of %s is filed under %s", iss, got)
+				t.Errorf("a token of %s has the issuer name %s", iss, got)
 			}
 		}
 	}

@@ -46,7 +46,7 @@ func (s *suggestion) printIssuer(out *entryPrinter) {
 		e.Issuer = "ISS"
 	}
 	fmt.Fprintf(out, "- issuer: %s\n", yamlString(e.Issuer))
-	out.field("allow-no-iss", e.AllowNoIss, "The token has no iss. Its revocations are filed under the name above.")
+	out.field("allow-no-iss", e.AllowNoIss, "The token has no iss. Its revocations are stored under the name above.")
 	whyAliases := "The issuer has this URL too."
 	if s.issIsRoute() {
 		whyAliases = "The token's iss is the URL of the route that minted it."

@@ -18,7 +18,7 @@ import (
 const recheckEvery = 5 * time.Second
 
 // Follow is like [Open], but the pool calls read for the URL of each new connection, so that a platform can rotate the
-// login. The pool keeps its URL while read fails or returns one that is unfit to replace it.
+// login. The pool keeps its URL while read fails, or returns a URL that cannot replace it.
 func Follow(rawURL string, read func() (string, error), log *slog.Logger) (*sql.DB, error) {
 	first, err := parse(rawURL)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 	"rescind/token"
 )
 
-// Issuer describes the tokens of the login service. Logouts are filed under its name, so all services must use the
+// Issuer describes the tokens of the login service. Logouts are stored under its name, so all services must use the
 // same one.
 func Issuer() (token.TrustedIssuer, error) {
 	key, err := jwt.ParseEdPublicKeyFromPEM([]byte(os.Getenv("PUBLIC_KEY")))
