@@ -93,7 +93,7 @@ func losableStream(t *testing.T) losableStore {
 func (s losableStore) commitExpiredRecord() {
 	cfg := s.config()
 	cfg.Logger = quiet
-	n := newNode(must(cfg.withDefaults()))
+	n := newNode(must(cfg.resolved()))
 	b := must(n.openStore(testDrivers())).Log
 	must(b.Load(s.t.Context(), n.set, func(rescind.Record) {}))
 	expired := rescind.Record{Digest: n.set.Digest(logoutOf("expired").Key), IssuedBefore: rescind.Ever, ExpiresAt: 1}

@@ -7,7 +7,6 @@ import (
 
 	"rescind/gossip"
 	"rescind/internal/base/telemetry"
-	"rescind/internal/network/delivery"
 	"rescind/internal/protocol/lease"
 )
 
@@ -49,9 +48,9 @@ func offerLeases(feed lease.Feed, counters *counters, log *slog.Logger) *heldAck
 //
 // To the peers, this is a delay of at most 400 ms in the network. They suspect a node only after more than a second,
 // and a delay only widens their bounds on its clock.
-func (h *heldAcks) send(n *network, out gossip.Outgoing, only delivery.Transport) {
+func (h *heldAcks) send(n *network, out gossip.Outgoing, via route) {
 	if h == nil || !acknowledges(out.Message) {
-		n.send(out, only)
+		n.send(out, via)
 		return
 	}
 	if h.messages.Load() >= maxHeldMessages {
@@ -62,7 +61,7 @@ func (h *heldAcks) send(n *network, out gossip.Outgoing, only delivery.Transport
 	plain := out.Message.Append(nil) // The core may reuse the message's parts.
 	h.feed.AfterAcks(func() {
 		h.messages.Add(-1)
-		n.sendEncoded(out, plain, only)
+		n.sendEncoded(out, plain, via)
 	})
 }
 

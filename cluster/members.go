@@ -67,7 +67,7 @@ func (n *Node) SetMembers(ctx context.Context, names []string) error {
 	}
 	changed := n.cfg
 	changed.Members = sorted(names)
-	if err := changed.checkMembers(); err != nil {
+	if err := changed.checkConflicts(); err != nil {
 		return err
 	}
 	set := func(c *gossip.Core) error { return c.Named().SetMembers(steady(), changed.Members) }

@@ -320,7 +320,7 @@ func TestMembersConfig(t *testing.T) {
 				Name: "a", DataDir: t.TempDir(), Gossip: &Gossip{Bind: "127.0.0.1:0"}, Members: []string{"a", "b", "c"},
 			}
 			c.change(&cfg)
-			if _, err := cfg.withDefaults(); err == nil || !strings.Contains(err.Error(), c.want) {
+			if _, err := cfg.resolved(); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("the error is %v; want one that says %q", err, c.want)
 			}
 		})

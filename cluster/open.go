@@ -57,7 +57,7 @@ func Start(cfg Config) (*Node, error) {
 	}
 
 	isAckConfigured := cfg.Ack != rescind.AckDefault
-	cfg, err := cfg.withDefaults()
+	cfg, err := cfg.resolved()
 	if err != nil {
 		return nil, err
 	}

@@ -58,7 +58,7 @@ func (p Policy) replicaPolicy() replica.Policy {
 // Validate returns an error if p is invalid.
 func (p Policy) Validate() error {
 	p.StrictChecks = false // Only the node knows whether it has a database.
-	_, err := Config{DataDir: ".", Name: "x"}.With(p).withDefaults()
+	_, err := Config{DataDir: ".", Name: "x"}.With(p).resolved()
 	return err
 }
 
@@ -68,7 +68,7 @@ func (p Policy) Validate() error {
 // have expired. A member that has been unreachable for longer than the new ForgetAfter is removed within milliseconds,
 // so an operator can lower ForgetAfter to remove a member that will not return.
 func (n *Node) SetPolicy(p Policy) error {
-	c, err := n.cfg.With(p).withDefaults()
+	c, err := n.cfg.With(p).resolved()
 	if err != nil {
 		return err
 	}

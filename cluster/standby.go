@@ -2,139 +2,77 @@ package cluster
 
 import (
 	"slices"
-	"sync"
 
 	"rescind/gossip"
 	"rescind/internal/network/delivery"
 )
 
-// With both transports, NATS is the standby for the most frequent messages, because a second copy of each would more
-// than double the work of a logout:
+// standby lets a node with both transports send its most frequent messages over only one, because a second copy of
+// each would more than double the work of a logout. A message skips a transport only if its loss would be noticed:
 //
-//   - An urgent record goes over gossip alone. If a peer has not acknowledged it after 20 ms, the core repeats it, and
-//     the repeat uses both transports. A record that the core might not repeat uses both at once.
-//   - An acknowledgement goes over gossip alone, unless the peer's batches also arrive another way.
-//   - In memory, a slow heartbeat goes over gossip alone. If it goes missing, the receivers ask for fast ones, which
-//     use both.
+//   - An urgent record goes over gossip alone. If a peer has not acknowledged it after 20 ms, the core resends it over
+//     both transports. A record that the core might not resend uses both at once.
+//   - In a large fleet, a new record goes over NATS alone, where one message replaces a datagram to each replica. If
+//     the core resends the record, it uses both transports.
+//   - In memory, a slow heartbeat goes over gossip alone. If it is lost, the receivers ask for fast ones, which use both.
+//   - An acknowledgement goes over gossip alone, unless the peer's batches also arrive another way; see ackRoutes.
+type standby struct {
+	acks ackRoutes
 
-// soleTransport returns the transport that suffices for a message, or nil. A large fleet prefers NATS, where one
-// message replaces a datagram to each replica. A record that the core repeats uses both transports.
-func (l *loop) soleTransport(out gossip.Outgoing) delivery.Transport {
-	b, isBatch := out.Message.Body.(*gossip.Batch)
-	isNewRecord := isBatch && out.To == 0 && b.Last() > l.lastBroadcast
-	if isNewRecord {
-		l.lastBroadcast = b.Last()
-	}
-
-	switch isQuiet := l.state.isQuiet(); {
-	case !isQuiet && l.gossipSuffices(out):
-		return l.network.memberlist
-	case isQuiet && isNewRecord && l.network.hasBoth() && l.network.nats.Status().Connected:
-		return l.network.nats
-	}
-	return nil
+	// Only the loop uses the fields below.
+	gossipReachesAll bool   // Gossip has a route to every live member, and the core would resend a record to each.
+	lastBroadcast    uint64 // This node's records have been broadcast up to this sequence number.
 }
 
-// gossipSuffices reports whether the message is a broadcast that may skip NATS.
-func (l *loop) gossipSuffices(out gossip.Outgoing) bool {
-	if out.To != 0 || !l.natsIsStandby {
-		return false
-	}
-	switch b := out.Message.Body.(type) {
-	case *gossip.Heartbeat:
-		return b.Slowdown > 0 && b.InMemory
-	case *gossip.Batch:
-		members := l.state.members()
-		return l.hasExpedited && len(members) <= gossip.MaxResentMembers &&
-			b.Last() <= l.writer.acks.HeldByAll(members)+gossip.MaxResent
-	}
-	return false
+// route says which transports carry a broadcast.
+type route uint8
+
+const (
+	overAll route = iota
+	overGossip
+	overNATS // The message uses both transports while NATS is disconnected.
+)
+
+// routeFacts are what the choice of a route depends on, besides the message.
+type routeFacts struct {
+	isLargeFleet bool
+
+	// The core resends the new records up to this sequence number if a peer does not acknowledge them. It is 0 if the
+	// core would resend none.
+	resendsUpTo uint64
 }
 
-func (n *network) hasBoth() bool { return n.memberlist != nil && n.nats != nil }
-
-// natsCanStandBy reports whether both transports run, gossip has a route to every live member, and the core would
-// repeat a record to each of them.
-func (n *network) natsCanStandBy(members []gossip.Member) bool {
-	return n.hasBoth() && !slices.ContainsFunc(members, func(m gossip.Member) bool {
-		return m.Alive && !(m.Synced && m.Echoes && n.memberlist.Limit(delivery.Node(m.Origin)) > 0)
+// observe takes the present members, and the transport that has the routes to them.
+func (s *standby) observe(members []gossip.Member, memberlist delivery.Transport) {
+	s.gossipReachesAll = !slices.ContainsFunc(members, func(m gossip.Member) bool {
+		getsResentRecords := m.Synced && m.Echoes
+		hasRoute := memberlist.Limit(delivery.Node(m.Origin)) > 0
+		return m.Alive && !(getsResentRecords && hasRoute)
 	})
 }
 
-// ackRoutes decides which acknowledgements also go over NATS. Gossip may work in only one direction, and the copy of a
-// batch on NATS may arrive after the acknowledgement has been sent. ackRoutes therefore keeps that acknowledgement,
-// which goes over NATS when the copy arrives. The zero value is ready for concurrent use.
-type ackRoutes struct {
-	mu    sync.Mutex
-	peers map[gossip.Origin]*ackRoute
-}
+// routeOf chooses the route of a message. The loop must pass it every message that it sends, in order.
+func (s *standby) routeOf(out gossip.Outgoing, facts routeFacts) route {
+	if isBroadcast := out.To == 0; !isBroadcast {
+		return overAll
+	}
 
-// ackRoute describes the latest batches of one peer.
-type ackRoute struct {
-	batches  [16]messageID // The latest is first. NATS may lag several batches behind gossip.
-	usesNATS bool          // A batch came by NATS or memberlist's broadcast queue. Each new batch resets this.
-	withheld []byte        // The latest encrypted acknowledgement that has gone over gossip alone, or nil.
-}
-
-// messageID is the end of an encrypted message's authentication tag, which only copies of that message share.
-type messageID [8]byte
-
-func idOf(message []byte) messageID { return messageID(message[len(message)-len(messageID{}):]) }
-
-// maxAckRoutes bounds the memory for peers that have gone. At this size, ackRoutes drops all entries. A peer without
-// an entry gets acknowledgements over both transports.
-const maxAckRoutes = 256
-
-// noteBatch records that the encrypted batch has arrived from a peer. It returns an acknowledgement that must now be
-// sent to that peer over NATS, or nil.
-func (r *ackRoutes) noteBatch(from gossip.Origin, batch []byte, isDirect bool) (ack []byte) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	route := r.peers[from]
-	if route == nil {
-		if r.peers == nil || len(r.peers) >= maxAckRoutes {
-			r.peers = map[gossip.Origin]*ackRoute{}
+	gossipSuffices := s.gossipReachesAll && !facts.isLargeFleet
+	switch body := out.Message.Body.(type) {
+	case *gossip.Heartbeat:
+		isSlow := body.InMemory && body.Slowdown > 0
+		if isSlow && gossipSuffices {
+			return overGossip
 		}
-		route = new(ackRoute)
-		r.peers[from] = route
-	}
-	if id := idOf(batch); !slices.Contains(route.batches[:], id) {
-		copy(route.batches[1:], route.batches[:])
-		route.batches[0], route.usesNATS = id, false
-	}
-	if isDirect {
-		return nil
-	}
-	return route.useNATS()
-}
-
-// noteCopy records that NATS has delivered a copy of an encrypted message. If the message is a peer's recent batch,
-// noteCopy returns that peer and its withheld acknowledgement, if there is one.
-func (r *ackRoutes) noteCopy(message []byte) (to gossip.Origin, ack []byte) {
-	id := idOf(message)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for from, route := range r.peers {
-		if slices.Contains(route.batches[:], id) {
-			return from, route.useNATS()
+	case *gossip.Batch:
+		isNew := body.Last() > s.lastBroadcast
+		s.lastBroadcast = max(s.lastBroadcast, body.Last())
+		if isNew && facts.isLargeFleet {
+			return overNATS
+		}
+		if gossipSuffices && body.Last() <= facts.resendsUpTo {
+			return overGossip
 		}
 	}
-	return 0, nil
-}
-
-func (r *ackRoute) useNATS() (ack []byte) {
-	ack, r.withheld, r.usesNATS = r.withheld, nil, true
-	return ack
-}
-
-// withhold reports whether the encrypted acknowledgement may leave out NATS, and keeps it if so.
-func (r *ackRoutes) withhold(to gossip.Origin, ack []byte) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	route := r.peers[to]
-	if route == nil || route.usesNATS {
-		return false
-	}
-	route.withheld = ack
-	return true
+	return overAll
 }

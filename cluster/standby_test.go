@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cluster/internal/store"
 	"rescind/gossip"
 	"rescind/internal/base/telemetry"
 )
@@ -119,14 +120,17 @@ func TestAnAcknowledgementFollowsItsBatchOntoNATS(t *testing.T) {
 
 func TestABacklogUsesBothTransports(t *testing.T) {
 	members := []gossip.Member{{Origin: 1, Alive: true}, {Origin: 2, Alive: true}, {Origin: 3}}
-	l := &loop{state: new(nodeState), writer: new(writer), natsIsStandby: true, hasExpedited: true}
+	l := &loop{
+		state: &nodeState{store: new(store.Store)}, writer: new(writer), hasExpedited: true,
+		network: &network{standby: &standby{gossipReachesAll: true}},
+	}
 	l.state.publish(&view{Members: members})
 	l.writer.acks.Enter(&ackWaiter{start: time.Now()}, 100)
 	l.writer.acks.Acked(gossip.PeerAck{Origin: 1, Seq: 60}, telemetry.NewHistogram(ackWindowBounds))
 	l.writer.acks.Acked(gossip.PeerAck{Origin: 2, Seq: 50}, telemetry.NewHistogram(ackWindowBounds))
 	for seq, want := range map[uint64]bool{50 + gossip.MaxResent: true, 51 + gossip.MaxResent: false} {
 		batch := &gossip.Batch{First: seq, Records: make([]rescind.Record, 1)}
-		if got := l.gossipSuffices(gossip.Outgoing{Message: gossip.Message{Body: batch}}); got != want {
+		if got := l.routeOf(gossip.Outgoing{Message: gossip.Message{Body: batch}}) == overGossip; got != want {
 			t.Errorf("record %d leaves out NATS: %t, want %t", seq, got, want)
 		}
 	}

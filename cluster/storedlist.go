@@ -17,7 +17,7 @@ func ReadDisk(cfg Config) (*replica.Lone, error) {
 	if cfg.Drivers.OpenDisk == nil {
 		return nil, errNoStoreDrivers
 	}
-	cfg, err := cfg.withDefaults()
+	cfg, err := cfg.resolved()
 	if err != nil {
 		return nil, err
 	}

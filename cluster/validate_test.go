@@ -21,7 +21,7 @@ func TestNoNumberIsNegative(t *testing.T) {
 			OneTime: &OneTime{}, SharedLog: &SharedLog{},
 		}
 	}
-	if _, err := good().withDefaults(); err != nil {
+	if _, err := good().resolved(); err != nil {
 		t.Fatal(err)
 	}
 	tried := 0
@@ -41,7 +41,7 @@ func TestNoNumberIsNegative(t *testing.T) {
 			tried++
 			for _, n := range []int64{-1, -1 << 62} {
 				v.SetInt(n)
-				_, err := c.withDefaults()
+				_, err := c.resolved()
 				name := path[strings.LastIndex(path, ".")+1:]
 				if err == nil || !strings.Contains(err.Error(), name) {
 					t.Errorf("%s of %d: %v", path, n, err)

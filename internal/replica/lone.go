@@ -229,7 +229,7 @@ func (n *Lone) MaxStaleness() time.Duration { return n.Policy().MaxStaleness }
 // Alive returns a context that ends when the node is closed.
 func (n *Lone) Alive() context.Context { return n.alive }
 
-// Close makes the node refuse writes, and stop vouching for tokens. It is safe to call twice, and never fails.
+// Close makes the node refuse writes, and stop accepting tokens. It is safe to call twice, and never fails.
 func (n *Lone) Close() error {
 	n.end(rescind.ErrClosed)
 	return nil

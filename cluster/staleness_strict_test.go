@@ -134,7 +134,7 @@ func TestStrictChecksCanBeSwitchedOnAndLimitStaleness(t *testing.T) {
 }
 
 func TestStrictChecksNeedADatabase(t *testing.T) {
-	_, err := Config{DataDir: t.TempDir(), StrictChecks: true}.withDefaults()
+	_, err := Config{DataDir: t.TempDir(), StrictChecks: true}.resolved()
 	if err == nil || !strings.Contains(err.Error(), "needs a database") {
 		t.Errorf("got %v, want an error that asks for a database", err)
 	}

@@ -196,7 +196,7 @@ func TestTheDefaultsOfEachStore(t *testing.T) {
 		"JetStream":         {stream, rescind.AckLocal, 15 * time.Second},
 		"JetStream, reject": {stream.With(Policy{RejectStale: true}), rescind.AckLocal, 10 * time.Second},
 	} {
-		got, err := c.cfg.withDefaults()
+		got, err := c.cfg.resolved()
 		if err != nil || got.Ack != c.wantAck || got.MaxStaleness != c.wantLimit {
 			t.Errorf("%s: ack %v, limit %v, error %v; want %v and %v", name, got.Ack, got.MaxStaleness, err,
 				c.wantAck, c.wantLimit)
