@@ -16,6 +16,8 @@ import (
 var inFields = func() *strings.Replacer {
 	pairs := []string{
 		"the issuer's subject-claim (in Go, TrustedIssuer.SubjectClaim or guard.Config.UserClaim)", "guard.Config.UserClaim",
+		"the issuer's subject-claim", "guard.Config.UserClaim",
+		"the issuer's session-claim", "guard.Config.Issuer.SessionClaim",
 		"hs256-more-secret-files (OtherSecrets in Go)", "guard.Config.OtherSecrets",
 		" in tokens.issuers", "",
 		"tokens.issuers", "guard.Config.Issuer",

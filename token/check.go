@@ -31,7 +31,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r *verifyOptions) 
 		v.settleNames()
 		var err error
 		if a, err = v.authenticate(raw); err != nil {
-			v.reviewUnread(raw, err, r)
+			v.learnUnread(raw, r, err)
 			return nil, err
 		}
 		a.raw = strings.Clone(raw) // The caller may reuse that memory for an unverified token.
@@ -50,9 +50,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r *verifyOptions) 
 	}
 
 	verified, err := v.accept(verified, a, r)
-	if err == nil {
-		v.noteVerified(a, r)
-	}
+	v.learn(a, r, err)
 	return verified, err
 }
 
@@ -72,8 +70,6 @@ func (v *Verifier) accept(verified *Verified, a *signedToken, r *verifyOptions) 
 
 	at, err := v.checkClaimsNow(a, r)
 	if err != nil {
-		a.issuer.seen.noteRefusal(err)
-		v.reviewRefusal(err, r)
 		return nil, err
 	}
 	now := rescind.MillisOf(at)
@@ -82,8 +78,6 @@ func (v *Verifier) accept(verified *Verified, a *signedToken, r *verifyOptions) 
 		return nil, err
 	}
 	if err := a.checkBindingPolicy(r); err != nil {
-		a.issuer.seen.noteRefusal(err)
-		v.reviewRefusal(err, r)
 		return nil, err
 	}
 	if err := v.checkRefreshWindow(a, r, now); err != nil {

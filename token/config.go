@@ -367,8 +367,12 @@ type VerifierConfig struct {
 	// Trace, if not nil, is called for each request that is checked; see [Verifier.Observe].
 	Trace Trace
 
-	// Review, if not nil, receives well-signed tokens and their refusals. Package guard logs advice from them.
+	// Review, if not nil, receives well-signed tokens and their refusals.
 	Review *Review
+
+	// Guard is nil unless the verifier belongs to a guard. Advice then names the fields of guard.Config, and the log gets
+	// hints about the tokens that the application mints. Only package guard sets it.
+	Guard *GuardConfig
 
 	// Admit, if not nil, returns the application's reason to refuse an access token that would otherwise pass, or nil.
 	// The result is cached with the token, and logouts ignore it.
@@ -386,6 +390,12 @@ type VerifierConfig struct {
 	// NoKey, if not nil, is the error for every token that the verifier is asked to verify. A guard sets it if only the
 	// application has keys. Tokens that the application has verified can still be checked.
 	NoKey *Error
+}
+
+// GuardConfig holds what a guard's verifier must know of guard.Config. It is not for applications.
+type GuardConfig struct {
+	// UserClaim is guard.Config.UserClaim. Unlike the issuer's SubjectClaim, it never comes from a preset.
+	UserClaim string
 }
 
 // RouteDefaults apply to each route that lacks the corresponding option.

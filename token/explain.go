@@ -386,7 +386,7 @@ func (v *Verifier) keysOfUser(t *trusted, iss, user string) (keys []rescind.Key)
 	bare := t.withoutPrefix(user)
 	subjects := []string{user, bare}
 	hasStandIn := t.SubjectPrefixClaim != "" && bare == user
-	if link := v.recent.link(t, user); link != nil {
+	if link, found := v.recent.link(t, user); found {
 		hasStandIn = hasStandIn || link.onlySub
 		if link.sub != "" {
 			subjects = append(subjects, link.sub, t.withoutPrefix(link.sub))

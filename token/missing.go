@@ -114,7 +114,6 @@ func (v *Verifier) checkNeededClaims(a *signedToken, r *verifyOptions, now resci
 	case listed != nil:
 		return listed
 	}
-	v.reviewRefusal(a.refusal, r)
 	return a.refusal
 }
 
@@ -136,15 +135,7 @@ func (v *Verifier) refuseNeedy(a *signedToken, needs []*need, listed error) erro
 		refusal.Advice += problem.Also + adviceOfListStart
 	}
 
-	if v.config.Review != nil {
-		v.config.Review.Refusal(refusal)
-		return refusal
-	}
-
-	message := "refused a well-signed token: " + refusal.Reason + "; " + refusal.Advice
-	if _, isLogged := a.issuer.seen.loggedNeeds.LoadOrStore(message, nil); !isLogged {
-		v.config.Logger.Warn(message, "iss", a.Token.Issuer)
-	}
+	v.reportNeeds(a, refusal)
 	return refusal
 }
 
@@ -179,7 +170,7 @@ func (v *Verifier) withNeeds(err error, a *signedToken, r *verifyOptions) error 
 
 // describeNeeds joins the reasons and the cures of needs.
 func (v *Verifier) describeNeeds(needs []*need) (reason, advice string) {
-	isGuard := v.config.Review != nil
+	isGuard := v.config.Guard != nil
 	var reasons, cures []string
 	for _, n := range needs {
 		reasons = append(reasons, n.reason)

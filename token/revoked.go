@@ -158,11 +158,7 @@ const lateEmptyUntil = "store.empty-until (RESCIND_STORE_EMPTY_UNTIL) is not set
 func (v *Verifier) predatedError(t *Verified) error {
 	if t.hasIat {
 		// Warn here and not when the list starts, because only an older token shows that users are affected.
-		if seen := &t.issuer.seen.predated; !seen.Load() && !seen.Swap(true) {
-			v.config.Logger.Warn("refused a token that is older than the revocation list, so its user must log in again; "+
-				lateEmptyUntil+"; after the loss of a list, that setting undoes logouts, and suspensions must be repeated",
-				"iss", t.Token.Issuer)
-		}
+		v.addFacts(t, refusedAsPredated)
 		return errPredated
 	}
 	now, next := rescind.MillisOf(v.config.Now()), v.nextNoIatLog.Load()

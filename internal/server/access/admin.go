@@ -202,7 +202,7 @@ func (ru *Rules) scoped(r *http.Request) (name string, err error) {
 		return "", err
 	}
 	// Unlike Verify, VerifyFresh does not record the token as accepted. Its scope may still be wrong, and a refused token
-	// must not narrow later logouts; see token/seen.go.
+	// must not narrow later logouts; see token/advice.go.
 	verified, err := ru.verifier.VerifyFresh(r.Context(), raw, token.Freshness{})
 	if err != nil {
 		return "", err

@@ -123,3 +123,15 @@ func TestBulkGivesUpOnAnEndlessLine(t *testing.T) {
 	apitest.New(t).Handler.ServeHTTP(rec, req)
 	wantAnswer(t, rec, http.StatusOK, "does not end within 16 MiB")
 }
+
+// Keycloak, for example, gives a service account a sub that differs from its client.
+func TestALogoutBySessionWorksAfterOnlyServiceAccounts(t *testing.T) {
+	t.Parallel()
+	r := apitest.New(t)
+	for _, sub := range []any{nil, "backup", "8f14e45f-ceea-467f-9575-6f2a2e6f1d3b"} {
+		r.WantCheck(apitest.AccessToken(t, "sub", sub, "sid", nil, "client_id", nil, "azp", "backup"), http.StatusOK)
+	}
+
+	apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"sid","id":"phone"}`), http.StatusCreated)
+	r.WantCheck(apitest.AccessToken(t, "sid", "phone"), http.StatusUnauthorized)
+}

@@ -75,7 +75,7 @@ func (e *Endpoints) ReceiverOnly(next handler) handler {
 // a token. The scopes are those of the CAEP Interoperability Profile.
 func (e *Endpoints) client(r *http.Request, raw string) (name string, err error) {
 	// Unlike Verify, VerifyFresh does not record the token as accepted. Its scope may still be wrong, and a refused token
-	// must not narrow later logouts; see token/seen.go.
+	// must not narrow later logouts; see token/advice.go.
 	v, err := e.Verifier.VerifyFresh(r.Context(), raw, token.Freshness{})
 	if err != nil {
 		if problem.OfNode(err) {
