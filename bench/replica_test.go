@@ -14,7 +14,7 @@ import (
 
 // TestMain lets the tests start this binary as one of the bench's servers.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && (os.Args[1] == "replica" || os.Args[1] == "faults-nats") {
+	if len(os.Args) > 1 && (os.Args[1] == "replica" || os.Args[1] == "nats") {
 		program.Main()
 		return
 	}
@@ -33,7 +33,7 @@ func TestServersEndWithTheirInput(t *testing.T) {
 	if addr, err = proc.FreeAddr(); err != nil {
 		t.Fatal(err)
 	}
-	wantEndWithInput(t, addr, "faults-nats", addr)
+	wantEndWithInput(t, addr, "nats", addr)
 }
 
 // wantEndWithInput starts a command that listens at addr, and then closes its standard input.

@@ -7,6 +7,5 @@
 // that lose power. After every step, the simulator checks the invariants of package gossip. At the end, once the
 // faults have stopped, it checks that all nodes hold the same records.
 //
-// The seed and the [Options] determine a run, so a failure can be replayed. Start with [Run] and [Day]. [Spread]
-// measures propagation latency instead of checking invariants.
+// The seed and the [Options] determine a run, so a failure can be replayed. Start with [Run] and [Day].
 package gossiptest

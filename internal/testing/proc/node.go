@@ -75,14 +75,6 @@ func (f *NodeFiles) Command(name, addr string, more ...string) []string {
 	}, more...)
 }
 
-// ReadyAt is for process.Await: the node answers checks.
-func ReadyAt(client *http.Client, addr string) func(context.Context) bool {
-	return func(ctx context.Context) bool {
-		status, _ := Get(ctx, client, "http://"+addr+"/readyz")
-		return status == http.StatusOK
-	}
-}
-
 // Get returns the status, 0 if there was no answer.
 func Get(ctx context.Context, client *http.Client, url string) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)

@@ -12,17 +12,6 @@ import (
 // BuildAgainst builds a program of one file with the packages of another commit. The file's path begins at the top of
 // the repository, and out is absolute. If the clone lacks the commit, the error is *Missing.
 func BuildAgainst(ctx context.Context, commit, file, out string) error {
-	return buildInCommit(ctx, commit, ".", out, func(root string) string { return filepath.Join(root, file) })
-}
-
-// BuildAt builds the program that another commit has in a directory. It is otherwise like BuildAgainst.
-func BuildAt(ctx context.Context, commit, dir, out string) error {
-	return buildInCommit(ctx, commit, dir, out, func(string) string { return "." })
-}
-
-// buildInCommit unpacks a commit, and builds in its directory dir. target gets the top of the repository, and returns
-// what to build.
-func buildInCommit(ctx context.Context, commit, dir, out string, target func(root string) string) error {
 	if exec.CommandContext(ctx, "git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 		return &Missing{What: fmt.Sprintf("the working directory is in no clone with the commit %q", commit)}
 	}
@@ -42,7 +31,7 @@ func buildInCommit(ctx context.Context, commit, dir, out string, target func(roo
 	for _, line := range [][]string{
 		{"git", "-C", root, "archive", "--output", archive, commit},
 		{"tar", "-C", source, "-xf", archive},
-		{"go", "-C", filepath.Join(source, dir), "build", "-trimpath", "-ldflags=-s -w", "-o", out, target(root)},
+		{"go", "-C", source, "build", "-trimpath", "-ldflags=-s -w", "-o", out, filepath.Join(root, file)},
 	} {
 		if text, err := exec.CommandContext(ctx, line[0], line[1:]...).CombinedOutput(); err != nil {
 			return fmt.Errorf("build %s with the commit %s: %w\n%s", filepath.Base(out), commit, err, text)

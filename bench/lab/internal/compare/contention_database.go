@@ -173,8 +173,6 @@ func (i inserter) logout(ctx context.Context, id string) error {
 	return err
 }
 
-func (inserter) refuses(string) bool { return false }
-
 func (inserter) held() int { return 0 }
 
 func (inserter) arrivals(context.Context, []string) ([]time.Time, error) {

@@ -7,10 +7,8 @@ import (
 	"crypto/rand"
 	"database/sql"
 	"encoding/base64"
-	"errors"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -112,10 +110,8 @@ func openPool(f *fixture.Fixture, environ []string) (*sql.DB, error) {
 	return db, nil
 }
 
-// blacklist is the list of a replica that queries a table for each request. It keeps nothing in memory.
-type blacklist struct{ postgresTable }
-
-func openBlacklist(ctx context.Context, f *fixture.Fixture, environ []string) (b blacklist, err error) {
+// openBlacklist returns the list of a replica that queries a table for each request.
+func openBlacklist(ctx context.Context, f *fixture.Fixture, environ []string) (b postgresTable, err error) {
 	cfg, err := pgxpool.ParseConfig(fixture.LookUpVariable(environ, databaseVariable))
 	if err != nil {
 		return b, err
@@ -124,17 +120,4 @@ func openBlacklist(ctx context.Context, f *fixture.Fixture, environ []string) (b
 		f.Defer(b.pool.Close)
 	}
 	return b, err
-}
-
-func (b blacklist) logout(ctx context.Context, id string) error { return b.revoke(ctx, id) }
-
-func (b blacklist) refuses(id string) bool {
-	revoked, err := b.revoked(context.Background(), id)
-	return revoked && err == nil
-}
-
-func (blacklist) held() int { return 0 }
-
-func (blacklist) arrivals(context.Context, []string) ([]time.Time, error) {
-	return nil, errors.ErrUnsupported
 }

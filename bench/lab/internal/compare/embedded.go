@@ -16,7 +16,6 @@ import (
 // embeddedNode is the list of an API server that embeds a member or a follower.
 type embeddedNode struct {
 	node interface {
-		Check(rescind.Token) rescind.Verdict
 		Revoke(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error)
 		Digest(rescind.Key) rescind.Digest
 	}
@@ -84,13 +83,6 @@ func (n *embeddedNode) logout(ctx context.Context, id string) error {
 	revocation := rescind.Revocation{Key: tokenKey(id), ExpiresAt: time.Now().Add(fixture.TokenLifetime)}
 	_, err := n.node.Revoke(ctx, revocation, n.ack)
 	return err
-}
-
-func (n *embeddedNode) refuses(id string) bool {
-	now := time.Now()
-	return n.node.Check(rescind.Token{
-		Issuer: fixture.Issuer, ID: id, IssuedAt: rescind.MillisOf(now), ExpiresAt: rescind.MillisOf(now.Add(time.Minute)),
-	}) == rescind.Revoked
 }
 
 func (n *embeddedNode) held() int { return n.count() }

@@ -24,7 +24,7 @@ type logoutCall struct {
 
 // makeLogouts logs the tokens out on schedule. The nodes take turns, and each call may take up to timeout.
 func makeLogouts(
-	ctx context.Context, nodes []apiNode, ids []string, rate int, timeout time.Duration,
+	ctx context.Context, nodes []localList, ids []string, rate int, timeout time.Duration,
 ) ([]logoutCall, error) {
 	calls := make([]logoutCall, len(ids))
 	_, err := measure.OpenLoop(ctx, rate, len(ids), func(i int, due time.Time) {
@@ -63,15 +63,13 @@ func (b *fleetBench) measureDelays(ctx context.Context) error {
 	return steps.Run(ctx)
 }
 
-// takeTurn measures one system with n nodes at each rate. The nodes are spread evenly over the servers.
+// takeTurn measures one system with n nodes at each rate.
 func (b *fleetBench) takeTurn(ctx context.Context, f *fixture.Fixture, s fleetSystem, n int) error {
 	servers, err := s.start(ctx, f)
 	if err != nil {
 		return err
 	}
-	nodes, err := servers.connectAll(ctx, n, func(i int) []string {
-		return []string{servers.addrs[i%len(servers.addrs)]}
-	})
+	nodes, err := servers.connectAll(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -89,7 +87,7 @@ func (b *fleetBench) takeTurn(ctx context.Context, f *fixture.Fixture, s fleetSy
 }
 
 // deliver makes the logouts, and waits up to delayTimeout until they have reached every node.
-func deliver(ctx context.Context, nodes []apiNode, ids []string, rate int) ([]logoutCall, error) {
+func deliver(ctx context.Context, nodes []localList, ids []string, rate int) ([]logoutCall, error) {
 	want := make([]int, len(nodes))
 	for i, node := range nodes {
 		want[i] = node.held() + len(ids)
@@ -108,7 +106,7 @@ func deliver(ctx context.Context, nodes []apiNode, ids []string, rate int) ([]lo
 // measureWindow records one round of the figures whose names begin with prefix. CPU time counts from the first call
 // until the last node holds the last logout.
 func (b *fleetBench) measureWindow(
-	ctx context.Context, servers *fleetServers, nodes []apiNode, rate int, prefix string,
+	ctx context.Context, servers *fleetServers, nodes []localList, rate int, prefix string,
 ) error {
 	ids := b.newIDs(rate, b.duration)
 	runtime.GC() // no system pays for another's garbage

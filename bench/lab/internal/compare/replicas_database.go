@@ -26,11 +26,8 @@ const (
 	smallLog     = 1000 // records
 )
 
-// These queries read the counters of PostgreSQL. Each statement of a replica is a transaction.
-const (
-	statementsRun = "SELECT sum(xact_commit + xact_rollback) FROM pg_stat_database"
-	rowsRead      = "SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_user_tables"
-)
+// statementsRun reads a counter of PostgreSQL. Each statement of a replica is a transaction.
+const statementsRun = "SELECT sum(xact_commit + xact_rollback) FROM pg_stat_database"
 
 // clientsWithoutGossip is how many users log out at once where each logout waits for the other replicas' next read of
 // the database. One user at a time would take minutes.

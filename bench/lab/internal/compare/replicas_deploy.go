@@ -22,13 +22,14 @@ import (
 const (
 	deployUsers = 4                      // This many users log out at once.
 	deployPause = 200 * time.Millisecond // A user waits this long between two logouts.
-	deployAsked = 5                      // This is the usual value of rollout.asked.
+
+	// askedReplicas is how many replicas get the next request after a logout, besides all that are starting.
+	askedReplicas = 5
 )
 
 // rollout is the load balancer and the users of a fleet, which a deploy may be replacing.
 type rollout struct {
 	client *appClient
-	asked  int // The next requests go to this many replicas, and to all that are starting.
 
 	// A user holds the read lock for a whole visit, so that a replica stops only after its requests have ended.
 	mu                sync.RWMutex
@@ -41,7 +42,7 @@ type rollout struct {
 }
 
 func newRollout(client *appClient) *rollout {
-	return &rollout{client: client, asked: deployAsked, serving: slices.Clone(client.addrs)}
+	return &rollout{client: client, serving: slices.Clone(client.addrs)}
 }
 
 // replaceFleet kills one replica, and replaces all a tenth at a time, while users log out.
@@ -91,7 +92,7 @@ func (r *rollout) replaceAll(ctx context.Context, d *deployment) error {
 		r.mu.Lock()
 		r.starting = r.client.addrs[len(r.client.addrs)-len(old):]
 		r.mu.Unlock()
-		if _, err := startReplicas(ctx, d.f, args, d.programs...); err != nil {
+		if _, err := startReplicas(ctx, d.f, args); err != nil {
 			return err
 		}
 
@@ -128,7 +129,7 @@ func (r *rollout) visit(ctx context.Context) error {
 		return ctx.Err()
 	}
 
-	asked = slices.Concat(r.starting, asked[1:min(len(asked), 1+r.asked)])
+	asked = slices.Concat(r.starting, asked[1:min(len(asked), 1+askedReplicas)])
 	return measure.Parallel(ctx, len(asked), len(asked), func(i int) error {
 		passed, err := c.ask(ctx, asked[i:i+1], "/hello", raw)
 		if i < len(r.starting) && errors.Is(err, syscall.ECONNREFUSED) {

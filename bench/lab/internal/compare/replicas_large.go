@@ -1,217 +1,144 @@
 package compare
 
-// This file has the trial of lab replicas that compares a large fleet of this build with one of another build.
+// This file has the large-fleet trial of lab replicas. It starts the fleet's command in a network namespace, in which
+// packets can be dropped, and shows that command's figures.
 
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
-	"rescind/internal/testing/proc"
+	"rescind/internal/testing/netfault"
 )
 
 const largeTrial = "large"
 
-// These are the fleets of the trial, by their keys in figures.
+// These are the phases through which the fleet goes, by their keys in figures.
 const (
-	currentFleet  = "current"
-	baselineFleet = "baseline"
-	mixedFleet    = "mixed" // Every second replica runs the baseline.
-)
-
-// These are the phases through which a fleet goes, by their keys in figures and flags.
-const (
-	idlePhase   = "idle"
 	calmPhase   = "calm"
 	lossyPhase  = "lossy"
 	frozenPhase = "frozen"
 	deployPhase = "deploy"
-
-	allPhases = "idle,calm,lossy,frozen,deploy"
 )
 
-// phasesOfFleet lists the phases of each fleet in their order. A deploy comes last, because it kills a replica.
-var phasesOfFleet = map[string][]string{
-	currentFleet:  {idlePhase, calmPhase, lossyPhase, frozenPhase, deployPhase},
-	baselineFleet: {idlePhase, calmPhase, lossyPhase, deployPhase},
-	mixedFleet:    {calmPhase, frozenPhase},
-}
+const (
+	// lossTable is a table of nftables that exists only in the fleet's namespace.
+	lossTable = "rescind_bench_loss"
 
-// largeSettings holds the flags that only the large-fleet trial has.
-type largeSettings struct {
-	baseline, transport, phases string
-}
+	// dropNothing is the chain to which the phase lossy adds dropDatagrams. TCP loses nothing.
+	dropNothing   = "chain input {\ntype filter hook input priority 0\n}"
+	dropDatagrams = "meta l4proto udp numgen random mod 100 0 drop"
+)
 
-func (s *largeSettings) addFlags(fs *flag.FlagSet) {
-	fs.StringVar(&s.baseline, "baseline", "", "for --database large: a `commit` to compare with, or its program lab")
-	fs.StringVar(&s.transport, "transport", recommended, "for --database large: gossip, nats or both")
-	fs.StringVar(&s.phases, "phases", allPhases, "for --database large: what each fleet goes through")
-}
-
-func (s *largeSettings) validate() error {
-	if !slices.Contains([]string{"gossip", "nats", "both"}, s.transport) {
-		return errors.New("use --transport with gossip, nats or both")
+// phases returns the phases that the flags leave, in their order. A deploy comes last, because it kills a replica.
+func (b *replicasBench) phases() (phases []string) {
+	if b.next > 0 {
+		phases = append(phases, calmPhase)
 	}
-	for phase := range strings.SplitSeq(s.phases, ",") {
-		if !slices.Contains(phasesOfFleet[currentFleet], phase) {
-			return fmt.Errorf("there is no phase %q; use --phases with some of %s", phase, allPhases)
-		}
+	if b.lossy > 0 {
+		phases = append(phases, lossyPhase)
 	}
-	return nil
+	return append(phases, frozenPhase, deployPhase)
 }
 
-// phasesOf returns the phases that the flags leave to a fleet. A fleet without any does not start.
-func (b *replicasBench) phasesOf(fleet string) []string {
-	if fleet != currentFleet && b.large.baseline == "" {
-		return nil
-	}
-	isLeftOut := map[string]bool{
-		calmPhase:  b.next == 0,
-		lossyPhase: b.lossy == 0 || b.large.transport == "nats", // NATS sends no datagrams.
-	}
-	return slices.DeleteFunc(slices.Clone(phasesOfFleet[fleet]), func(phase string) bool {
-		return isLeftOut[phase] || !slices.Contains(strings.Split(b.large.phases, ","), phase)
-	})
+// largePrefix begins the names of the figures of a phase.
+func (b *replicasBench) largePrefix(phase string) string {
+	return fmt.Sprintf("%slarge.n%d.%s.", databasePrefix, b.fleet, phase)
 }
 
-// largePrefix precedes the keys of the fleet and the phase in the names of the trial's figures.
-func (b *replicasBench) largePrefix() string {
-	return fmt.Sprintf("%slarge.n%d.%s.", databasePrefix, b.fleet, b.large.transport)
-}
-
-// compareLargeFleets is the large-fleet trial. A run that fails shows the fleets that it has measured.
-func (b *replicasBench) compareLargeFleets(ctx context.Context, args []string) error {
-	err := fixture.With("", func(f *fixture.Fixture) error { return b.measureLargeFleets(ctx, f, args) })
-	b.showLargeFleets()
-	return errors.Join(err, b.judgeLargeFleets())
-}
-
-// measureLargeFleets runs the fleets one after the other, because two would compete for the processors.
-func (b *replicasBench) measureLargeFleets(ctx context.Context, f *fixture.Fixture, args []string) error {
+// measureLargeFleet is the large-fleet trial.
+func (b *replicasBench) measureLargeFleet(ctx context.Context, args []string) error {
 	if why := whyNoLoss(); why != "" {
-		return fmt.Errorf("each fleet gets a network namespace, whose packets are counted and dropped, and that %s", why)
+		return fmt.Errorf("the large fleet gets a network namespace, whose packets are dropped, and that %s", why)
 	}
-	baseline, err := baselineProgram(ctx, f, b.large.baseline)
-	if err != nil {
-		return fmt.Errorf("--baseline: %w", err)
-	}
-
-	for _, fleet := range []string{currentFleet, baselineFleet, mixedFleet} {
-		if len(b.phasesOf(fleet)) == 0 {
-			continue
-		}
-		command := slices.Concat([]string{"replicas-large", fleet}, args, []string{"--baseline=" + baseline})
-		inside, err := runInNamespace(ctx, f, dropNothing, command, os.Stderr)
+	return fixture.With("", func(f *fixture.Fixture) error {
+		inside, err := runInNamespace(ctx, f, append([]string{"replicas-large"}, args...))
 		if err != nil {
-			return fmt.Errorf("the %s fleet: %w", fleet, err)
+			return fmt.Errorf("the large fleet: %w", err)
 		}
 		maps.Copy(b.r.Figures, inside.Figures)
 		for _, module := range inside.Modules {
-			if !slices.Contains(b.r.Modules, module) {
-				b.r.Uses(module.Name, module.Version)
-			}
+			b.r.Uses(module.Name, module.Version)
 		}
+		b.showLargeFleet()
+		return b.judgeLargeFleet()
+	})
+}
+
+// whyNoLoss returns what this machine lacks for runInNamespace, or "".
+func whyNoLoss() string {
+	why := netfault.Missing()
+	if _, err := exec.LookPath("nft"); err != nil && why == "" {
+		why = "needs nft"
+	}
+	return why
+}
+
+// runInNamespace runs a command of the lab in a new network namespace that has lossTable.
+func runInNamespace(ctx context.Context, f *fixture.Fixture, args []string) (*report.Result, error) {
+	network, err := netfault.NewNetwork(1)
+	if err != nil {
+		return nil, err
+	}
+	f.DeferErr(network.Close)
+	if err := network.SetTable(0, lossTable, dropNothing); err != nil {
+		return nil, err
+	}
+
+	file := filepath.Join(f.Dir, "inside.json")
+	cmd := network.Command(0, slices.Concat(fixture.Self(args...).Args, []string{"--out=", "--json", file})...)
+	cmd.Stderr = os.Stderr
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(os.Interrupt) })() // It may have ended already.
+	if err := cmd.Wait(); err != nil {
+		return nil, err
+	}
+	return report.Read(file)
+}
+
+// changeLoss changes the chain dropNothing. It fails outside the namespace, because lossTable does not exist there.
+func changeLoss(ctx context.Context, verb, rule string) error {
+	command := fmt.Sprintf("%s inet %s input %s", verb, lossTable, rule)
+	if out, err := exec.CommandContext(ctx, "nft", command).CombinedOutput(); err != nil {
+		return fmt.Errorf("nft %s: %w: %s", command, err, out)
 	}
 	return nil
 }
 
-// baselineProgram returns the absolute path of the program that --baseline names, or "" if it names none. It builds the
-// program of a commit in f.
-func baselineProgram(ctx context.Context, f *fixture.Fixture, baseline string) (string, error) {
-	if baseline == "" {
-		return "", nil
-	}
-	if file, err := os.Stat(baseline); err == nil && !file.IsDir() {
-		return filepath.Abs(baseline)
-	}
-	program := filepath.Join(f.Dir, "lab")
-	build := func() error { return proc.BuildAt(ctx, baseline, "bench/lab", program) }
-	return program, report.Step(ctx, "building "+baseline, build)
-}
-
-// judgeLargeFleets fails if a request has passed after a logout's answer.
-func (b *replicasBench) judgeLargeFleets() error {
-	var passed float64
-	for fleet, phases := range phasesOfFleet {
-		for _, phase := range phases {
-			passed += b.r.Figures[b.largePrefix()+fleet+"."+phase+".passed"]
+// judgeLargeFleet fails if a request has passed after a logout's answer.
+func (b *replicasBench) judgeLargeFleet() (err error) {
+	for _, phase := range b.phases() {
+		if passed := b.r.Figures[b.largePrefix(phase)+"passed"]; passed > 0 {
+			err = errors.Join(err, fmt.Errorf("in the phase %s, %.0f requests passed after a logout", phase, passed))
 		}
 	}
-	if passed > 0 {
-		return fmt.Errorf("%.0f requests have passed after their logout's answer", passed)
-	}
-	return nil
+	return err
 }
 
-func (b *replicasBench) showLargeFleets() {
-	title := fmt.Sprintf("among %d with PostgreSQL, transport %s", b.fleet, b.large.transport)
-	b.showPhases(report.Grid{
-		Title: "A logout " + title,
+func (b *replicasBench) showLargeFleet() {
+	grid := report.Grid{
+		Title:  fmt.Sprintf("A logout among %d replicas with PostgreSQL and gossip", b.fleet),
+		Prefix: b.largePrefix("*"),
 		Columns: []report.Label{
 			{"p50 ms", "p50_ms"}, {"p99", "p99_ms"}, {"logouts", "calls"}, {"failed", "failed"},
 			{"next requests", "requests"}, {"passed", "passed"},
 		},
 		Caption: fmt.Sprintf("Users log out over HTTP at random replicas, one at a time except in a deploy, and at "+
 			"once ask others. Lossy drops 1 %% of all datagrams. Frozen stops one replica during each logout, and "+
-			"asks that one. A deploy kills one replica, and replaces all with this build. Half of the mixed fleet "+
-			"runs the baseline. A p99 is unreliable with fewer than %d logouts.", tailLogouts),
-	}, 2, calmPhase, lossyPhase, frozenPhase, deployPhase)
-
-	b.showPhases(report.Grid{
-		Title: "What a logout costs " + title,
-		Columns: []report.Label{
-			{"datagrams", "datagrams"}, {"rows read", "rows"}, {"statements", "statements"},
-			{"replicas' CPU ms", "cpu_ms"}, {"datagrams dropped, %", "dropped_percent"},
-			{"bench, % of a core", "bench_percent_cpu"},
-		},
-		Caption: "The costs are those of the whole fleet, above what it uses while idle. They include the next " +
-			"requests, and need the phase idle.",
-	}, 4, calmPhase, lossyPhase)
-
-	b.showPhases(report.Grid{
-		Title: "An idle replica " + title + ", each second",
-		Columns: []report.Label{
-			{"datagrams", "datagrams"}, {"kB", "kb"}, {"statements", "statements"}, {"rows read", "rows"},
-			{"CPU ms", "cpu_ms"},
-		},
-		Caption: "The bytes are all on loopback, with the packets' headers and the database, divided by the replicas.",
-	}, 5, idlePhase)
-}
-
-// showPhases adds a table with a row for each of the phases and each fleet, unless it would be empty. It also divides
-// this build's figures in the first columns by those of the baseline.
-func (b *replicasBench) showPhases(grid report.Grid, dividedColumns int, phases ...string) {
-	grid.Prefix = b.largePrefix() + "*."
-	for _, phase := range phases {
-		for _, column := range grid.Columns[:dividedColumns] {
-			b.divideByBaseline(phase + "." + column[1])
-		}
-		for _, fleet := range []report.Label{
-			{"this build", currentFleet}, {"baseline", baselineFleet}, {"ratio", "ratio"}, {"mixed", mixedFleet},
-		} {
-			key := fleet[1] + "." + phase
-			if _, isMeasured := b.r.Figures[b.largePrefix()+key+"."+grid.Columns[0][1]]; isMeasured {
-				grid.Row(phase+": "+fleet[0], key)
-			}
-		}
+			"asks that one. A deploy kills one replica, and replaces all. A p99 is unreliable with fewer than %d "+
+			"logouts.", tailLogouts),
 	}
-	if len(grid.Rows) > 0 {
-		b.r.Grid(grid)
+	for _, phase := range b.phases() {
+		grid.Row(phase, phase)
 	}
-}
-
-func (b *replicasBench) divideByBaseline(figure string) {
-	prefix := b.largePrefix()
-	ours, isMeasured := b.r.Figures[prefix+currentFleet+"."+figure]
-	if theirs := b.r.Figures[prefix+baselineFleet+"."+figure]; isMeasured && theirs > 0 {
-		b.r.Set(prefix+"ratio."+figure, ours/theirs)
-	}
+	b.r.Grid(grid)
 }

@@ -1,6 +1,6 @@
 package compare
 
-// This file takes one fleet of the large-fleet trial through its phases.
+// This file takes the fleet of the large-fleet trial through its phases.
 
 import (
 	"context"
@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http/httptrace"
-	"os"
-	"os/exec"
 	"slices"
 	"sync"
 	"time"
@@ -26,69 +24,45 @@ const (
 	settleWithin = 2 * time.Minute
 	settleAtOnce = 4
 
-	// A logout that waits for a lease is slow, and its time hardly varies. So a phase has at most slowLogouts if any
-	// replica runs the baseline, and frozenLogouts if one is frozen.
-	slowLogouts   = 50
+	// frozenLogouts is small, because a logout that waits for a lease is slow, and its time hardly varies.
 	frozenLogouts = 20
-
-	// dropNothing is the chain to which the phase lossy adds dropDatagrams. TCP loses nothing.
-	dropNothing   = "chain input {\ntype filter hook input priority 0\n}"
-	dropDatagrams = "meta l4proto udp numgen random mod 100 0 drop"
 )
 
 // largeFleet is a running fleet.
 type largeFleet struct {
 	b      *replicasBench
-	key    string
 	d      *deployment
 	client *appClient
-
-	idle *fleetUsage // This is what the fleet has used during the phase idle, or nil.
 }
 
-// LargeReplicas is the hidden command "replicas-large FLEET FLAG...", which lab replicas runs in a network namespace.
+// LargeReplicas is the hidden command "replicas-large FLAG...", which lab replicas runs in a network namespace.
 func LargeReplicas(ctx context.Context, args []string, r *report.Result) error {
-	if len(args) == 0 || phasesOfFleet[args[0]] == nil {
-		return errors.New("only lab replicas starts this command")
-	}
-	b, err := newReplicasBench(ctx, args[1:], r)
+	b, err := newReplicasBench(ctx, args, r)
 	if err != nil {
 		return err
 	}
 	return fixture.With("", func(f *fixture.Fixture) error {
-		l := &largeFleet{b: b, key: args[0]}
+		l := &largeFleet{b: b}
 		var steps report.Steps
-		steps.Add(fmt.Sprintf("%s: %d replicas start", l.key, b.fleet), func() error { return l.start(ctx, f) })
-		steps.Add(l.key+": they join each other", func() error { return l.settle(ctx) })
-		for _, phase := range b.phasesOf(l.key) {
-			steps.Add(l.key+": "+phase, func() error { return l.measure(ctx, phase) })
+		steps.Add(fmt.Sprintf("%d replicas start", b.fleet), func() error { return l.start(ctx, f) })
+		steps.Add("they join each other", func() error { return l.settle(ctx) })
+		for _, phase := range b.phases() {
+			steps.Add(phase, func() error { return l.measure(ctx, phase) })
 		}
 		return steps.Run(ctx)
 	})
 }
 
 // start returns when all replicas are ready.
-func (l *largeFleet) start(ctx context.Context, f *fixture.Fixture) error {
+func (l *largeFleet) start(ctx context.Context, f *fixture.Fixture) (err error) {
 	b := l.b
-	self, err := os.Executable()
-	if err != nil {
+	if l.d, err = b.onPostgres(rescindList, true)(ctx, f, b.fleet); err != nil {
 		return err
-	}
-	if l.d, err = b.onPostgres(rescindList, b.large.transport != "nats")(ctx, f, b.fleet); err != nil {
-		return err
-	}
-	if b.large.transport != "gossip" {
-		variable, err := l.d.addNATS(ctx)
-		if err != nil {
-			return err
-		}
-		l.d.database.environ = append(l.d.database.environ, variable)
 	}
 	if l.client, err = l.d.serveApp(replicaSystem{}); err != nil {
 		return err
 	}
 
-	l.d.programs = map[string][]string{baselineFleet: {b.large.baseline}, mixedFleet: {b.large.baseline, self}}[l.key]
 	for _, n := range []int{1, b.fleet - 1} { // The first replica creates the tables.
 		if _, err := l.d.add(ctx, n); err != nil {
 			return err
@@ -135,14 +109,8 @@ func (c *appClient) awaitFleet(ctx context.Context, limit time.Duration) error {
 	})
 }
 
-func (l *largeFleet) prefixOf(phase string) string {
-	return l.b.largePrefix() + l.key + "." + phase + "."
-}
-
 func (l *largeFleet) measure(ctx context.Context, phase string) error {
 	switch phase {
-	case idlePhase:
-		return l.measureIdle(ctx)
 	case calmPhase:
 		return l.measureLogouts(ctx, phase, l.b.next)
 	case lossyPhase:
@@ -154,60 +122,17 @@ func (l *largeFleet) measure(ctx context.Context, phase string) error {
 	case frozenPhase:
 		return l.measureFrozen(ctx)
 	default:
-		l.d.programs = nil // The deploy of the baseline's fleet is an upgrade.
-		return l.b.replaceFleet(ctx, l.prefixOf(phase), l.d, l.client)
+		return l.b.replaceFleet(ctx, l.b.largePrefix(phase), l.d, l.client)
 	}
-}
-
-// changeLoss changes the chain dropNothing. It fails outside the namespace, because lossTable does not exist there.
-func changeLoss(ctx context.Context, verb, rule string) error {
-	command := fmt.Sprintf("%s inet %s input %s", verb, lossTable, rule)
-	if out, err := exec.CommandContext(ctx, "nft", command).CombinedOutput(); err != nil {
-		return fmt.Errorf("nft %s: %w: %s", command, err, out)
-	}
-	return nil
-}
-
-func (l *largeFleet) measureIdle(ctx context.Context) error {
-	measure.Sleep(ctx, l.b.idle) // PostgreSQL counts the last statements of a quiet connection up to 10 s late.
-	used, err := l.d.usageDuring(ctx, func() error {
-		measure.Sleep(ctx, 3*l.b.idle)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	l.idle = &used
-	used.record(l.b.r, l.prefixOf(idlePhase), used.seconds*float64(l.b.fleet))
-	return nil
 }
 
 // measureLogouts makes n logouts, one after the other, so that none waits for a processor because of another.
 func (l *largeFleet) measureLogouts(ctx context.Context, phase string, n int) error {
 	users := newRollout(l.client)
-	if l.key != currentFleet {
-		n = min(n, slowLogouts)
-	}
-	if l.key == mixedFleet {
-		users.asked = l.b.fleet // Each logout is then tested at both builds.
-	}
-
-	used, err := l.d.usageDuring(ctx, func() error {
-		return measure.Parallel(ctx, 1, n, func(int) error { return users.visit(ctx) })
-	})
-	if err != nil {
+	if err := measure.Parallel(ctx, 1, n, func(int) error { return users.visit(ctx) }); err != nil {
 		return err
 	}
-
-	r, prefix := l.b.r, l.prefixOf(phase)
-	r.Set(prefix+"bench_percent_cpu", 100*used.benchSeconds/used.seconds)
-	if used.datagrams > 0 {
-		r.Set(prefix+"dropped_percent", 100*max(0, 1-used.received/used.datagrams))
-	}
-	if l.idle != nil {
-		used.minus(*l.idle, used.seconds/l.idle.seconds).record(r, prefix, float64(n))
-	}
-	return users.record(r, prefix)
+	return users.record(l.b.r, l.b.largePrefix(phase))
 }
 
 func (l *largeFleet) measureFrozen(ctx context.Context) error {
@@ -218,7 +143,7 @@ func (l *largeFleet) measureFrozen(ctx context.Context) error {
 			return err
 		}
 	}
-	return users.record(l.b.r, l.prefixOf(frozenPhase))
+	return users.record(l.b.r, l.b.largePrefix(frozenPhase))
 }
 
 // pausable is a process that can be frozen.

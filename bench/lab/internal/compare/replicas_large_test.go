@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -17,8 +15,12 @@ import (
 )
 
 // largeBench returns a run with the given flags, which needs no server until it measures.
-func largeBench(t *testing.T, flags string) (*replicasBench, error) {
-	return newReplicasBench(t.Context(), strings.Fields("--systems gossip "+flags), report.New("replicas"))
+func largeBench(t *testing.T, flags string) *replicasBench {
+	b, err := newReplicasBench(t.Context(), strings.Fields("--systems gossip "+flags), report.New("replicas"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
 }
 
 // serveReplicas serves each handler as a replica, and returns their client.
@@ -32,68 +34,24 @@ func serveReplicas(t *testing.T, signer *fixture.Signer, replicas ...http.Handle
 	return c
 }
 
-func TestFlagsSelectThePhasesOfLargeFleets(t *testing.T) {
+func TestFlagsSelectThePhasesOfALargeFleet(t *testing.T) {
 	for flags, want := range map[string]string{
-		"":                                  "[idle calm lossy frozen deploy] [] []",
-		"--baseline x":                      "[idle calm lossy frozen deploy] [idle calm lossy deploy] [calm frozen]",
-		"--baseline x --phases deploy,idle": "[idle deploy] [idle deploy] []",
-		"--next 0 --lossy 0":                "[idle frozen deploy] [] []",
-		"--transport nats":                  "[idle calm frozen deploy] [] []",
+		"":                   "[calm lossy frozen deploy]",
+		"--next 0 --lossy 0": "[frozen deploy]",
 	} {
-		b, err := largeBench(t, flags)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := fmt.Sprint(b.phasesOf(currentFleet), b.phasesOf(baselineFleet), b.phasesOf(mixedFleet))
-		if got != want {
+		if got := fmt.Sprint(largeBench(t, flags).phases()); got != want {
 			t.Errorf("%q gives %s, want %s", flags, got, want)
 		}
 	}
-
-	for _, flag := range []string{"--phases", "--transport"} {
-		if _, err := largeBench(t, flag+" other"); err == nil || !strings.Contains(err.Error(), flag) {
-			t.Errorf("a wrong %s gives the error %v", flag, err)
-		}
-	}
 }
 
-func TestBaselineIsAProgramOrACommit(t *testing.T) {
-	f := fixture.ForTest(t)
-	program := filepath.Join(f.Dir, "old")
-	if err := os.WriteFile(program, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := baselineProgram(t.Context(), f, program); got != program || err != nil {
-		t.Errorf("a file gives %q and %v", got, err)
-	}
-	if _, err := baselineProgram(t.Context(), f, "neither"); err == nil || !strings.Contains(err.Error(), "neither") {
-		t.Errorf("an unknown name gives the error %v", err)
-	}
-}
-
-func TestLargeFleetsAreDividedAndJudged(t *testing.T) {
-	b, err := largeBench(t, "--fleet 54")
-	if err != nil {
-		t.Fatal(err)
-	}
-	const prefix = "replicas.database.large.n54.gossip."
-	b.r.Set(prefix+"current.calm.p50_ms", 10)
-	b.r.Set(prefix+"baseline.calm.p50_ms", 400)
-	b.r.Set(prefix+"current.frozen.p50_ms", 400)
-	b.showLargeFleets()
-
-	if ratio := b.r.Figures[prefix+"ratio.calm.p50_ms"]; ratio != 0.025 || len(b.r.Figures) != 4 {
-		t.Errorf("want only the ratio 0.025, got %v", b.r.Figures)
-	}
-	if text := b.r.Text(); !strings.Contains(text, "0.025") || strings.Contains(text, "An idle replica") {
-		t.Errorf("want the ratio and no empty table, got:\n%s", text)
-	}
-
-	if err := b.judgeLargeFleets(); err != nil {
+func TestALargeFleetIsJudged(t *testing.T) {
+	b := largeBench(t, "--fleet 54")
+	if err := b.judgeLargeFleet(); err != nil {
 		t.Errorf("no request has passed, but the run fails: %v", err)
 	}
-	b.r.Set(prefix+"mixed.frozen.passed", 1)
-	if b.judgeLargeFleets() == nil {
+	b.r.Set("replicas.database.large.n54.frozen.passed", 1)
+	if b.judgeLargeFleet() == nil {
 		t.Error("a request has passed, but the run succeeds")
 	}
 }
@@ -181,27 +139,5 @@ func TestLogoutsThatAllFailGiveNoFigure(t *testing.T) {
 	r := report.New("replicas")
 	if err := users.record(r, ""); err == nil || len(r.Figures) > 0 {
 		t.Errorf("the error is %v, and the figures are %v", err, r.Figures)
-	}
-}
-
-func TestALogoutsCostLeavesOutTheIdleUsage(t *testing.T) {
-	idle := fleetUsage{seconds: 2, datagrams: 20, statements: 100, rows: 200, bytes: 2000, replicaSeconds: 1}
-	busy := fleetUsage{seconds: 6, datagrams: 160, statements: 320, rows: 650, bytes: 36000, replicaSeconds: 4}
-	r := report.New("replicas")
-	busy.minus(idle, busy.seconds/idle.seconds).record(r, "", 10)
-
-	if got, want := fmt.Sprint(r.Figures), "map[cpu_ms:100 datagrams:10 kb:3 rows:5 statements:2]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
-func TestUDPCounter(t *testing.T) {
-	const table = "Tcp: InSegs OutSegs\nTcp: 1 2\nUdp: InDatagrams NoPorts OutDatagrams\nUdp: 3 4 5\n" +
-		"UdpLite: InDatagrams NoPorts OutDatagrams\nUdpLite: 6 7 8\n"
-	if got, err := udpCounter(table, "OutDatagrams"); got != 5 || err != nil {
-		t.Errorf("got %v and %v, want 5", got, err)
-	}
-	if _, err := udpCounter(table, "OutSegs"); err == nil {
-		t.Error("a missing counter gives no error")
 	}
 }

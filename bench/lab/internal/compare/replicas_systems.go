@@ -37,10 +37,9 @@ func (s replicaSystem) deploy(ctx context.Context, f *fixture.Fixture, n int) (*
 // deployment is a running system.
 type deployment struct {
 	f        *fixture.Fixture
-	servers  []*fixture.Service // The first is the one that replicas connect to.
-	database *database          // It is nil unless the replicas use PostgreSQL.
+	servers  []*fixture.Service
+	database *database // It is nil unless the replicas use PostgreSQL.
 	replicas []*replicaProcess
-	programs []string // New replicas run these builds of the lab, as in startReplicas.
 
 	// nextArgs returns the kind of list and its arguments for one more replica.
 	nextArgs func() ([]string, error)
@@ -63,23 +62,10 @@ func (d *deployment) add(ctx context.Context, n int) (added []*replicaProcess, e
 	if err != nil {
 		return nil, err
 	}
-	added, err = startReplicas(ctx, d.f, args, d.programs...)
+	added, err = startReplicas(ctx, d.f, args)
 	d.replicas = append(d.replicas, added...)
 	return added, err
 }
-
-// addNATS starts a NATS server, and returns the variable that connects a replica to it.
-func (d *deployment) addNATS(ctx context.Context) (variable string, _ error) {
-	server, variable, err := d.f.NATSProcess(ctx)
-	if err != nil {
-		return "", err
-	}
-	d.servers = append(d.servers, server)
-	return variable, nil
-}
-
-// recommended is the key of the transports that the README shows.
-const recommended = "gossip"
 
 func replicaSystems(r *report.Result) []replicaSystem {
 	const memory = "each replica is a member with store.kind memory and the defaults of auto.Open, so a logout is " +
