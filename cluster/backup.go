@@ -170,14 +170,14 @@ func (n *Node) restoredCreation(restored recordfmt.Creation, taken rescind.Milli
 // readmit adds records from a backup to the in-memory set and replicates them like new revocations. It waits until this
 // node has stored them.
 func (w *writer) readmit(ctx context.Context, records []rescind.Record) error {
-	plan := w.plan(rescind.AckDefault, localWrite)
+	required := w.requirementsOf(localWrite, rescind.AckDefault)
 	waiters := make([]*ackWaiter, 0, len(records))
 	for _, rec := range records {
 		joined, err := w.records.addRestored(rec)
 		if err != nil {
 			return err
 		}
-		waiter := w.newWaiter(time.Now(), plan)
+		waiter := w.newWaiter(time.Now(), required)
 		if err := w.propose(ctx, joined, waiter); err != nil {
 			return err
 		}

@@ -7,7 +7,7 @@ import (
 	"rescind/gossip"
 )
 
-// This file keeps the set of members, in memory or with disks, for which a logout waits; plan.go has the wait.
+// This file keeps the set of members, in memory or with disks, for which a logout waits; waits.go has the wait.
 //
 // In memory, a logout waits only for the replicas that are known to hold the list. So a new replica becomes ready only
 // once every peer knows that, and once it holds the records that those peers wrote before they knew. A member with a

@@ -98,34 +98,6 @@ func (f *followerFeed) close() error {
 	return nil
 }
 
-// enforced returns a channel that is closed when every follower with a lease has the records that the feed has now, or
-// that lease has run out. The feed must offer leases.
-func (f *followerFeed) enforced() <-chan struct{} {
-	done := make(chan struct{})
-	f.feed.Log.AfterAcks(func() { close(done) })
-	return done
-}
-
-// reachableSince returns since when followers can reach this node, which became ready at readyAt. A balancer sends
-// nothing here before its next probe. So the node counts from its first follower or its first logout, which is the
-// first call, unless that comes later than routedWithin.
-func (f *followerFeed) reachableSince(readyAt time.Duration) time.Duration {
-	f.findReachable.Do(func() {
-		now := steady()
-		f.reachableAt = readyAt
-		if now-readyAt >= routedWithin {
-			return
-		}
-
-		var longest time.Duration
-		for _, follower := range f.server.Stats().Followers {
-			longest = max(longest, follower.Since)
-		}
-		f.reachableAt = max(readyAt, now-longest)
-	})
-	return f.reachableAt
-}
-
 func (f *followerFeed) stats() *FollowStats {
 	if !f.enabled() {
 		return nil

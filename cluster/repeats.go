@@ -99,7 +99,12 @@ func (c *dedupCache) noteLocal(seq uint64) {
 	c.lastLocal = max(c.lastLocal, seq)
 }
 
-// fulfils reports whether the earlier call has fulfilled the plan of the new waiter w. It copies that call's
+// leaseParties are the parties that are certain to enforce a record once a write has waited for them, whether they have
+// answered or not. A repeat of that write need not wait for them again. For the other parties, a repeat counts the
+// acknowledgements again.
+const leaseParties = registeredReplicas | ownFollowers
+
+// fulfils reports whether the earlier call has met the requirements of the new waiter w. It copies that call's
 // acknowledgements into w, even if they are too few.
 func (e dedupEntry) fulfils(w *ackWaiter) bool {
 	if lacking := w.awaits & leaseParties &^ e.awaited; lacking != 0 {

@@ -48,7 +48,7 @@ func (n *Node) openDatabase(settings store.Settings) (store.Store, error) {
 	n.sessions = sessionstore.NewSQL(cfg.SQLSetup.Opening, cfg.SQL, cfg.Cluster)
 
 	own := database.Config{
-		Settings: settings, Gossip: (*delivery.GossipSettings)(cfg.Gossip), HasFollowers: cfg.Followers != nil,
+		Settings: settings, Gossip: (*delivery.GossipSettings)(cfg.Gossip),
 		Lifetime: cfg.tokenSettings().Lifetime, Fingerprints: cfg.fingerprints(),
 	}
 	tables := sqllog.Config{

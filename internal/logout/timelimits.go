@@ -7,7 +7,7 @@ import (
 )
 
 // These are all of a logout's own time limits, in the order in which a logout meets them. Within step 2, the node sets
-// its own; see cluster/plan.go.
+// its own; see cluster/waits.go.
 //
 //	step                       limit              applies to
 //	1. after a freeze          hangUpWait         a request over HTTP
