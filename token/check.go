@@ -28,17 +28,9 @@ func (v *Verifier) verify(raw string, r verifyOptions) (*Verified, error) {
 func (v *Verifier) verifyInto(verified *Verified, raw string, r *verifyOptions) (*Verified, error) {
 	a := v.cache.Get().get(raw)
 	if a == nil {
-		v.settleNames()
 		var err error
-		if a, err = v.authenticate(raw); err != nil {
-			v.learnUnread(raw, r, err)
+		if a, err = v.authenticateAndCache(raw, r); err != nil {
 			return nil, err
-		}
-		a.raw = strings.Clone(raw) // The caller may reuse that memory for an unverified token.
-		a.cached = v.shouldCache(a)
-		if a.cached {
-			a.checker = v.node.CheckerFor(v.config.Checker, a.firstLookup())
-			v.cache.Get().put(a, v.expiryCutoff())
 		}
 	}
 	switch {
@@ -52,6 +44,24 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r *verifyOptions) 
 	verified, err := v.accept(verified, a, r)
 	v.learn(a, r, err)
 	return verified, err
+}
+
+// authenticateAndCache checks the signature of a token that is not in the cache.
+func (v *Verifier) authenticateAndCache(raw string, r *verifyOptions) (*signedToken, error) {
+	v.settleNames()
+	a, err := v.authenticate(raw)
+	if err != nil {
+		v.learnUnread(raw, r, err)
+		return nil, err
+	}
+
+	a.raw = strings.Clone(raw) // The caller may reuse that memory for an unverified token.
+	a.cached = v.shouldCache(a)
+	if a.cached {
+		a.checker = v.node.CheckerFor(v.config.Checker, a.firstLookup())
+		v.cache.Get().put(a, v.expiryCutoff())
+	}
+	return a, nil
 }
 
 // shouldCache reports whether to cache a token that has just been authenticated. A token whose signature is cheap to

@@ -27,10 +27,11 @@ import (
 // by encoding/json, except that names are case-sensitive unless the issuer has LenientClaims. CheckStats counts the
 // calls that fail because the node cannot decide. ParseWithClaims is safe for concurrent use.
 func (v *Verifier) ParseWithClaims(raw string, claims jwt.Claims) (*jwt.Token, error) {
-	verified, err := v.Verify(raw)
+	var verified Verified
+	signed, err := v.verifyAndKeep(&verified, raw)
 	v.CountUnavailable(err)
-	if errors.Is(err, ErrExpired) || errors.Is(err, ErrNotYetValid) {
-		err = cmp.Or(v.refusalAtAnyTime(raw), err)
+	if isUntimely(err) {
+		err = cmp.Or(v.refusalAtAnyTime(signed), err)
 	}
 	if err != nil {
 		return nil, withJWTError(err)
@@ -57,12 +58,60 @@ func (v *Verifier) ParseWithClaims(raw string, claims jwt.Claims) (*jwt.Token, e
 	return verified.jwtToken(raw, claims), nil
 }
 
+// VerifyForParser is Verify for a guard that passes the token on to golang-jwt, whose options may be more lenient. If
+// only exp, nbf or VerifierConfig.Admit refuses the token, VerifyForParser returns the token together with that error.
+// Any other refusal takes precedence, and comes without the token. VerifyForParser is not for applications.
+func (v *Verifier) VerifyForParser(raw string) (*Inspected, error) {
+	verified := new(Verified)
+	a, err := v.verifyAndKeep(verified, raw)
+	if err == nil {
+		return (*Inspected)(verified), nil
+	}
+	if a == nil {
+		return nil, err
+	}
+
+	refusal := err
+	if isUntimely(err) {
+		refusal = v.refusalAtAnyTime(a)
+	}
+	isOfAdmit := refusal == a.refusal
+	if refusal != nil && !isOfAdmit && !isUntimely(refusal) {
+		return nil, refusal
+	}
+
+	*verified = a.Verified
+	v.fillIn(verified, a, &verifyOptions{purpose: forInspection}, v.config.Now())
+	return (*Inspected)(verified), err
+}
+
+// verifyAndKeep is Verify with the result in verified. It returns the token if its signature is good, even with an
+// error, so that the caller can judge the token again without a second check of that signature.
+func (v *Verifier) verifyAndKeep(verified *Verified, raw string) (a *signedToken, err error) {
+	r := &verifyOptions{purpose: forRequest}
+	if a = v.cache.Get().get(raw); a == nil {
+		if a, err = v.authenticateAndCache(raw, r); err != nil {
+			return nil, err
+		}
+	}
+
+	_, err = v.accept(verified, a, r)
+	v.learn(a, r, err)
+	return a, err
+}
+
+// isUntimely reports whether exp or nbf has caused err. After a forced refresh, the list refuses a token as expired,
+// and no leeway excuses that.
+func isUntimely(err error) bool {
+	return err != errRefreshForced && (errors.Is(err, ErrExpired) || errors.Is(err, ErrNotYetValid))
+}
+
 // refusalAtAnyTime returns what refuses an access token apart from its exp and nbf, or nil.
-func (v *Verifier) refusalAtAnyTime(raw string) error {
+func (v *Verifier) refusalAtAnyTime(a *signedToken) error {
 	anyTime := Inspection{AllowExpired: true, Early: rescind.MaxLifetimeLimit}
-	t, err := v.verify(raw, verifyOptions{purpose: forRequest, relaxed: anyTime})
-	if err == nil && t.refreshableFor > 0 {
-		_, err = v.verify(raw, verifyOptions{purpose: forRefresh, relaxed: anyTime})
+	_, err := v.accept(new(Verified), a, &verifyOptions{purpose: forRequest, relaxed: anyTime})
+	if err == nil && a.refreshWindow() > 0 {
+		_, err = v.accept(new(Verified), a, &verifyOptions{purpose: forRefresh, relaxed: anyTime})
 	}
 	return err
 }

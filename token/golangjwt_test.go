@@ -2,6 +2,7 @@ package token
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -111,5 +112,24 @@ func TestParseWithClaimsStale(t *testing.T) {
 		if !errors.Is(err, want) || !errors.Is(err, jwt.ErrTokenUnverifiable) || errors.Is(err, jwt.ErrTokenInvalidClaims) {
 			t.Errorf("%v: %v", verdict, err)
 		}
+	}
+}
+
+func TestAParserGetsAnUntimelyTokenAfterOneCheckOfItsSignature(t *testing.T) {
+	key, n := newECKey(), newNode(atEpoch)
+	v := newVerifier(t, n, signatureCacheOnly, ecIssuer("a", key))
+	logout := rescind.Revocation{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: "ended"}
+	must(n.Revoke(t.Context(), logout, rescind.AckLocal))
+
+	for session, want := range map[string]error{"alive": ErrNotYetValid, "ended": ErrRevoked} {
+		raw := ecToken(t, key, payload(fmt.Sprintf(`"sid":%q,"nbf":%d`, session, epoch.Add(time.Minute).Unix())))
+		inspected, err := v.VerifyForParser(raw)
+		wantError(t, err, want)
+		if (inspected != nil) != (want == ErrNotYetValid) {
+			t.Errorf("the error %v comes with the token %v", err, inspected)
+		}
+	}
+	if hits := v.Report().CacheStats().SignatureHits; hits != 0 {
+		t.Errorf("the verifier has looked at a signature again %d times", hits)
 	}
 }
