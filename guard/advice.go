@@ -104,12 +104,13 @@ func adviceForOne(refusal *token.Error) string {
 	case is(errOptions), is(token.ErrLifetime) && strings.Contains(refusal.Advice, "store.empty-until"):
 		return refusal.Advice
 	case is(token.ErrLifetime) && strings.Contains(refusal.Advice, "access-lifetime"):
-		return "a token without iat must fit guard.Config.Issuer.AccessLifetime, which defaults to " +
+		return "a token without iat must not outlive guard.Config.Issuer.AccessLifetime, which defaults to " +
 			"guard.Config.Lifetime; if such tokens have several lifetimes, leave guard.Config.Issuer.AccessLifetime " +
 			`out, set Lifetime to the longest, add iat to new tokens, and list "iat" in guard.Config.AllowMissing`
 	case is(token.ErrLifetime):
 		return "set guard.Config.Lifetime to the longest life of any token, plus any Issuer.RefreshWindow, and give a " +
-			"renewed token a new iat; a token that lacks iat must also fit Issuer.AccessLifetime or Issuer.RefreshLifetime"
+			"renewed token a new iat; a token that lacks iat must not outlive Issuer.AccessLifetime or " +
+			"Issuer.RefreshLifetime either"
 	case is(token.ErrAlgorithm):
 		return "list the algorithm in guard.Config.Issuer.Algorithms if that is set; HS384 needs a " +
 			"guard.Config.Secret of at least 48 bytes, and HS512 needs a guard.Config.Secret of at least 64 bytes"

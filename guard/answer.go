@@ -30,7 +30,7 @@ func (m *mismatchLog) noteWithheld(err error) {
 }
 
 // noteWarnings logs each warning of a logout once. The audit log has the warnings of every logout. A script never
-// sees a token, and need not hear so.
+// sees a token, so it gets no warning about that.
 func (m *mismatchLog) noteWarnings(ctx context.Context, warnings []string) {
 	for _, warning := range warnings {
 		if warning != problem.NoTokenSeen && m.isNew(warning) {

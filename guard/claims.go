@@ -38,13 +38,13 @@ type Claims struct {
 // CheckClaims is Check for a token that the application has verified. It checks the times and the revocations, but not
 // the token's purpose. Incomplete claims give a *rescind.InvalidError that names the field.
 func (g *Guard) CheckClaims(ctx context.Context, c Claims) error {
-	_, err := g.verifier.Observe(ctx, g.vouch(c).Verify)
+	_, err := g.verifier.Observe(ctx, g.verifiedByApp(c).Verify)
 	return advise(err)
 }
 
 // LogoutClaims is LogoutToken for a token that the application has verified. It ends the session, or else the token.
 func (g *Guard) LogoutClaims(ctx context.Context, c Claims) error {
-	plan := g.vouch(c).PlanLogout()
+	plan := g.verifiedByApp(c).PlanLogout()
 	out, err := g.logouts.CarryOut(ctx, plan, byMethod, logout.Wait{})
 	return advise(g.result(ctx, out, err))
 }
@@ -65,12 +65,12 @@ func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
 		step := t.ByHolder(t.This())
 		return g.logouts.Charge(step.User, step.Revocation, step.Before...)
 	}
-	err := g.vouch(c).Consume(nodeapi.AsUrgentUse(ctx), strictIfOn{node: node}, rescind.Strict, charge)
+	err := g.verifiedByApp(c).Consume(nodeapi.AsUrgentUse(ctx), strictIfOn{node: node}, rescind.Strict, charge)
 	return advise(err)
 }
 
-func (g *Guard) vouch(c Claims) token.Vouched {
-	return g.verifier.Vouch(g.issuer.Get().Issuer, token.OwnClaims{
+func (g *Guard) verifiedByApp(c Claims) token.AppVerified {
+	return g.verifier.VerifiedByApp(g.issuer.Get().Issuer, token.OwnClaims{
 		Raw: c.Raw, ID: c.ID, User: c.User, Session: c.Session, IssuedAt: c.IssuedAt, ExpiresAt: c.ExpiresAt,
 	})
 }

@@ -22,7 +22,7 @@ func merged(all ...claims) claims {
 	return sum
 }
 
-const wrongKeyWarning = "fits none of this service's keys"
+const wrongKeyWarning = "matches none of this service's keys"
 
 var serverSetting = regexp.MustCompile(`tokens\.\w|allow-|-lifetime|-window|-claim|-aliases|require_type`)
 

@@ -178,7 +178,7 @@ func TestNilParserOptionIsRefused(t *testing.T) {
 }
 
 func TestEveryCheckAppliesParserOptions(t *testing.T) {
-	fitting := claims{"sub": "ada", "aud": "web", "iss": "shop", "nbf": 1}
+	matching := claims{"sub": "ada", "aud": "web", "iss": "shop", "nbf": 1}
 	for name, c := range map[string]struct {
 		option jwt.ParserOption
 		change claims
@@ -193,14 +193,14 @@ func TestEveryCheckAppliesParserOptions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withNode(t, withOptions(c.option), func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
 				time.Sleep(3 * time.Hour)
-				changed := maps.Clone(fitting)
+				changed := maps.Clone(matching)
 				maps.Copy(changed, c.change)
-				unfit := mint(changed)
+				refused := mint(changed)
 
-				want(t, call(me(g), "/", mint(fitting)), 200, "ada")
-				want(t, call(me(g), "/", unfit), 401, "")
-				wantErr(t, errOf(g.Check(t.Context(), unfit)), c.want)
-				want(t, call(g.Logout, "/", unfit), 200, "")
+				want(t, call(me(g), "/", mint(matching)), 200, "ada")
+				want(t, call(me(g), "/", refused), 401, "")
+				wantErr(t, errOf(g.Check(t.Context(), refused)), c.want)
+				want(t, call(g.Logout, "/", refused), 200, "")
 
 				changed["type"], changed["sid"] = "refresh", "phone"
 				wantErr(t, errOf(g.CheckRefresh(t.Context(), mint(changed))), nil)
@@ -210,6 +210,6 @@ func TestEveryCheckAppliesParserOptions(t *testing.T) {
 
 	onlyHS512 := withOptions(jwt.WithValidMethods([]string{"HS512"}))
 	withNode(t, onlyHS512, func(t *testing.T, g *guard.Guard, _ *rescindtest.Node) {
-		wantErr(t, errOf(g.Check(t.Context(), mint(fitting))), token.ErrAlgorithm)
+		wantErr(t, errOf(g.Check(t.Context(), mint(matching))), token.ErrAlgorithm)
 	})
 }

@@ -36,13 +36,13 @@ func TestLogoutThroughAWrapperOutlastsItsTokenOrFails(t *testing.T) {
 				}
 				return nil
 			}
-			vouched := guard.Claims{Raw: "opaque", Session: "5", IssuedAt: time.Now(), ExpiresAt: expiry}
+			ownClaims := guard.Claims{Raw: "opaque", Session: "5", IssuedAt: time.Now(), ExpiresAt: expiry}
 			for name, err := range map[string]error{
 				"session":     post(g.Logout, forADay("a", "1")),
 				"token":       post(g.Logout, forADay("b", nil)),
 				"everywhere":  post(g.LogoutEverywhere, forADay("c", "3")),
 				"LogoutToken": g.LogoutToken(ctx, forADay("d", "4")),
-				"claims":      g.LogoutClaims(ctx, vouched),
+				"claims":      g.LogoutClaims(ctx, ownClaims),
 				"user":        g.LogoutUser(ctx, "f"),
 			} {
 				if (err == nil) != (kept == lifetime) || err != nil && !strings.Contains(err.Error(), "wrapper") {

@@ -111,8 +111,8 @@ func (a *signedToken) hasUserBesideSub() bool {
 // ignores all later tokens, so forged tokens can cause at most one line.
 func (v *Verifier) hintAtWrongKey() {
 	if v.config.Guard != nil && v.facts.add(judgedFirstSignature) != 0 {
-		v.config.Logger.Warn("the first token's signature fits none of this service's keys; if every request gets 401, " +
-			"give this service the secret or public key of the service that signs the tokens")
+		v.config.Logger.Warn("the first token's signature matches none of this service's keys; if every request " +
+			"gets 401, give this service the secret or public key of the service that signs the tokens")
 	}
 }
 

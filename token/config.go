@@ -73,10 +73,10 @@ type TrustedIssuer struct {
 	Preset string `json:"preset" yaml:"preset"`
 
 	// AllowNoIss also accepts tokens that have no iss, as most frameworks mint them. Revocations of such tokens are
-	// filed under Issuer, which can then be any name. At most one issuer has AllowNoIss.
+	// stored under Issuer, which can then be any name. At most one issuer has AllowNoIss.
 	AllowNoIss bool `json:"allow-no-iss" yaml:"allow-no-iss"`
 
-	// AllowAnyIss accepts every value of iss, and files the revocations of all such tokens under Issuer. It needs an
+	// AllowAnyIss accepts every value of iss, and stores the revocations of all such tokens under Issuer. It needs an
 	// HMAC secret, because a provider's tenants may share public keys. The verifier can then have no other issuer.
 	AllowAnyIss bool `json:"-" yaml:"-"`
 

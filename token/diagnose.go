@@ -144,7 +144,7 @@ func (rep Reporter) expected(t refusedToken, refusal *Error) string {
 	case check == "type" && refusal.Claim == headerType && refusal.Advice == "":
 		return "types allows " + quoteAll(t.issuer.types) + "; add the token's if it is an access token"
 	case check == "key":
-		return "kid and alg must fit a current key in the issuer's jwks-url or jwks-file"
+		return "kid and alg must match a current key in the issuer's jwks-url or jwks-file"
 	case check == "signature" && t.issuer.usesSecret():
 		return "the secret must be the one that the application signs with; if its library decodes the secret " +
 			"first, set hs256-secret-encoding to base64 or hex"

@@ -55,7 +55,7 @@ func TestIssuersShareADecryptionKey(t *testing.T) {
 				inner := mint(`"iss":"` + iss + `","exp":T+60`)
 				got, err := v.Verify(encrypt(t, inner, c.key.Algorithm, "A128GCM", c.public, nil))
 				if wantError(t, err, want); err == nil && got.Token.Issuer != iss {
-					t.Errorf("a token of %s is filed under %s", iss, got.Token.Issuer)
+					t.Errorf("a token of %s has the issuer %s", iss, got.Token.Issuer)
 				}
 			}
 		})
@@ -76,7 +76,7 @@ func TestUnsignedClaimsUnderASharedKey(t *testing.T) {
 		wantError(t, a.SetIssuers(issuers), nil)
 		raw := encryptClaims(fmt.Sprintf(`{%s"exp":%d}`, iss, epoch.Unix()+60), nil)
 		if got := a.want(t, raw, refusal); refusal == nil && got.Token.Issuer != issuer {
-			t.Errorf("the token is filed under %s; want %s", got.Token.Issuer, issuer)
+			t.Errorf("the token has the issuer %s; want %s", got.Token.Issuer, issuer)
 		}
 		if d := a.Report().Explain(raw).Diagnosis; refusal != nil && !strings.Contains(d.Advice, "set allow-") {
 			t.Errorf("the refusal names no setting: %+v", d)

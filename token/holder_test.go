@@ -103,7 +103,7 @@ func TestAttackStolenBoundToken(t *testing.T) {
 		}
 	}
 	if w := r.get("DPoP", raw, nil, good); w.Code != http.StatusNoContent {
-		t.Errorf("refused requests have used up a proof: %d %s", w.Code, w.Body)
+		t.Errorf("refused requests have consumed a proof: %d %s", w.Code, w.Body)
 	}
 }
 

@@ -165,7 +165,7 @@ func check(c Checker, v *Verified) rescind.Verdict {
 		return verdict
 	}
 
-	// The node's standing is read before its records, so that it never vouches for a lookup that has missed one.
+	// The node's state is read before its records, so that a lookup that has missed a record never counts as fresh.
 	standing := c.Check(rescind.Token{IssuedAt: v.listedAt(), ExpiresAt: v.Token.ExpiresAt})
 	if checkNames(c, v) == rescind.Revoked {
 		return rescind.Revoked

@@ -88,9 +88,9 @@ func (a *signedToken) sessionRotation(c jws.Compact, cl *claims) *rotation.Token
 	return t
 }
 
-// adoptSignedRotation gives a vouched token the rotation that it has at a refresh route, if the verifier can
-// authenticate raw. The signature may be all that marks a refresh token, and the caller's time of issue may differ from
-// iat.
+// adoptSignedRotation is for a token that the application has verified. It gives the token the rotation that it has at
+// a refresh route, if the verifier can authenticate raw. The signature may be all that marks a refresh token, and the
+// caller's time of issue may differ from iat.
 func (a *signedToken) adoptSignedRotation(raw string) {
 	if a.Type != TypeRefresh && a.issuer.refreshKeys == 0 && a.issuer.RefreshWindow == 0 {
 		return

@@ -205,7 +205,7 @@ func TestOneTimeTokensAndLogoutsHeedTheStatus(t *testing.T) {
 		_, err := v.Consume(t.Context(), n, referring(listAt, 1), rescind.Available)
 		wantError(t, err, ErrRevoked)
 		if len(n.Used) != 0 {
-			t.Error("a revoked token was used up")
+			t.Error("a revoked token was consumed")
 		}
 		_, err = v.Consume(t.Context(), n, referring(listAt, 2), rescind.Available)
 		wantError(t, err, nil)

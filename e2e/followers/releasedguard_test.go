@@ -129,7 +129,7 @@ func TestReleasedUsesOfGuard(t *testing.T) {
 		r.wantStrictUses(member) // This waits until the buckets answer.
 		v, admit := r.Verifier(t, member), func(*token.Verified) error { return nil }
 		for i, claims := range r.GuardTokens(t, "disk").OwnUsed {
-			err := v.Vouch(guard.DefaultIssuer, claims).Consume(t.Context(), member, rescind.Strict, admit)
+			err := v.VerifiedByApp(guard.DefaultIssuer, claims).Consume(t.Context(), member, rescind.Strict, admit)
 			if !recorded.IsRefusal(err, token.ErrConsumed, claims) {
 				t.Errorf("a second use of link %d returns %v", i, err)
 			}

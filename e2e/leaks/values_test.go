@@ -168,11 +168,11 @@ func (b *bed) guards() []any {
 
 	now := time.Now()
 	own := token.OwnClaims{Raw: b.text("a link"), IssuedAt: now, ExpiresAt: now.Add(time.Minute)}
-	vouched := g.Verifier().Vouch(guard.DefaultIssuer, own)
+	byApp := g.Verifier().VerifiedByApp(guard.DefaultIssuer, own)
 	return []any{
 		g, g.Node(), g.Verifier(), new(g.Verifier().ForRefresh()), manager, g.Host(),
 		new(g.Verifier().Report()), new(g.Verifier().Planner()), g.Verifier().NameKeeper(),
-		verified, (*token.Inspected)(verified), &explanation, &vouched, must(vouched.Verify())(t),
+		verified, (*token.Inspected)(verified), &explanation, &byApp, must(byApp.Verify())(t),
 	}
 }
 
@@ -268,7 +268,7 @@ func (b *bed) verifiedByURL() *token.Verified {
 
 	now := time.Now()
 	own := token.OwnClaims{Raw: "a", IssuedAt: now, ExpiresAt: now.Add(time.Minute)}
-	return must(verifier.Vouch("app", own).Verify())(t)
+	return must(verifier.VerifiedByApp("app", own).Verify())(t)
 }
 
 func (b *bed) events() []any {

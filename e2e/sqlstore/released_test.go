@@ -119,7 +119,7 @@ func TestReleasedClaimsAloneRefuseASecondUse(t *testing.T) {
 		v := r.Verifier(t, n.Node)
 		admit := func(*token.Verified) error { return nil }
 		for i, claims := range r.GuardTokens(t, r.store).OwnUsed {
-			err := v.Vouch(guard.DefaultIssuer, claims).Consume(t.Context(), n.Node, rescind.Strict, admit)
+			err := v.VerifiedByApp(guard.DefaultIssuer, claims).Consume(t.Context(), n.Node, rescind.Strict, admit)
 			if !recorded.IsRefusal(err, token.ErrConsumed, claims) {
 				t.Errorf("a second use of link %d returns %v", i, err)
 			}

@@ -82,7 +82,7 @@ func (r *Recording) WantGuardRecords(t testing.TB, name string, n token.Checker,
 	want("ended refresh token", v.ForRefresh().Verify, token.ErrRevoked, tokens.Ended.Refresh...)
 	want("token of another user", v.Verify, nil, tokens.Alive...)
 	for i, claims := range append(tokens.OwnEnded, tokens.OwnUsed...) {
-		if _, err := v.Vouch(guard.DefaultIssuer, claims).Verify(); !IsRefusal(err, token.ErrRevoked, claims) {
+		if _, err := v.VerifiedByApp(guard.DefaultIssuer, claims).Verify(); !IsRefusal(err, token.ErrRevoked, claims) {
 			t.Errorf("%s: token %d of the application's own parser gives %v", name, i, err)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -27,9 +26,9 @@ type OwnClaims struct {
 	IssuedAt, ExpiresAt time.Time
 }
 
-// maxVouchedBytes bounds OwnClaims.Raw. It is net/http's default limit for headers, and so lets an application's own
+// maxOwnTokenBytes bounds OwnClaims.Raw. It is net/http's default limit for headers, and so lets an application's own
 // parser take tokens that are too large for a Verifier.
-const maxVouchedBytes = 1 << 20
+const maxOwnTokenBytes = 1 << 20
 
 func (c OwnClaims) validate() error {
 	invalid := func(field, problem string) error {
@@ -39,7 +38,7 @@ func (c OwnClaims) validate() error {
 		return invalid(field, fmt.Sprint("must not exceed ", rescind.MaxIDLen, " bytes"))
 	}
 
-	if len(c.Raw) > maxVouchedBytes {
+	if len(c.Raw) > maxOwnTokenBytes {
 		return invalid("Raw", "must not exceed 1 MiB")
 	}
 
@@ -67,57 +66,60 @@ func (c OwnClaims) validate() error {
 	return nil
 }
 
-// Vouched is a token whose signature the caller has verified. Its methods report an error in the claims.
-type Vouched struct {
+// AppVerified is a token whose signature the application has verified. If its claims are invalid, its methods return
+// that error.
+type AppVerified struct {
 	token      *signedToken
 	ownSession string // the session that the token itself names
 	err        error
 
 	// written is the token in the caller's spelling. It is nil if that spelling has the same name as the result of
 	// usualSpelling. Readers of the feed and older records have only the written name, so checks and logouts use both.
-	written *Vouched
+	written *AppVerified
 }
 
-// Vouch takes the caller's word that issuer has signed c. The token gets the names that it would have in Verify, and
-// those in c. Most programs call the methods of guard.Guard that take Claims instead.
-func (v *Verifier) Vouch(issuer string, c OwnClaims) Vouched {
-	vouched := v.vouchSpellings(issuer, c)
-	if vouched.err == nil {
-		vouched.token.adoptSignedRotation(c.Raw)
+// VerifiedByApp returns the token that c describes. It trusts that the application has verified the signature of
+// issuer. The token gets the names that it would have in Verify, and those in c. Most programs call the methods of
+// guard.Guard that take Claims instead.
+func (v *Verifier) VerifiedByApp(issuer string, c OwnClaims) AppVerified {
+	read := v.readSpellings(issuer, c)
+	if read.err == nil {
+		read.token.adoptSignedRotation(c.Raw)
 	}
-	return vouched
+	return read
 }
 
-func (v *Verifier) vouchSpellings(issuer string, c OwnClaims) Vouched {
-	written, signingInput := v.vouch(issuer, c)
+func (v *Verifier) readSpellings(issuer string, c OwnClaims) AppVerified {
+	written, signingInput := v.readSpelling(issuer, c)
 	if written.err != nil {
 		return written
 	}
 	c.Raw = usualSpelling(c.Raw)
-	if splitVouched(c.Raw).SigningInput == signingInput {
+	if splitLeniently(c.Raw).SigningInput == signingInput {
 		return written
 	}
 
-	usual, _ := v.vouch(issuer, c)
+	usual, _ := v.readSpelling(issuer, c)
 	if usual.err == nil && usual.token.contentID() != written.token.contentID() {
 		usual.written = new(written)
 	}
 	return usual
 }
 
-// vouch vouches for one spelling. The signing input may be the whole token, so a Vouched does not keep it.
-func (v *Verifier) vouch(issuer string, c OwnClaims) (_ Vouched, signingInput string) {
+// readSpelling reads one spelling of a token. The signing input may be the whole token, so an AppVerified does not
+// keep it.
+func (v *Verifier) readSpelling(issuer string, c OwnClaims) (_ AppVerified, signingInput string) {
 	if err := c.validate(); err != nil {
-		return Vouched{err: err}, ""
+		return AppVerified{err: err}, ""
 	}
 	v.settleNames()
 	t := v.trust.Load().names.find(issuer)
 	if t == nil || issuer == "" {
-		return Vouched{err: ErrUnknownIssuer}, ""
+		return AppVerified{err: ErrUnknownIssuer}, ""
 	}
 
 	// A part that this package cannot read contributes no names.
-	parts := splitVouched(c.Raw)
+	parts := splitLeniently(c.Raw)
 	h, _ := jws.ParseHeader(parts.Header, v.config.MaxDepth)
 	var cl claims
 	cl.Claims, _ = jws.ReadClaims(parts.Payload, v.config.MaxDepth)
@@ -129,7 +131,7 @@ func (v *Verifier) vouch(issuer string, c OwnClaims) (_ Vouched, signingInput st
 	cl.Exp = rescind.MillisOf(c.ExpiresAt)
 	cl.Nbf = 0
 	if err := t.canonicalize(&cl, h.Type, parts.Payload); err != nil {
-		return Vouched{err: err}, ""
+		return AppVerified{err: err}, ""
 	}
 
 	a := v.describe(parts, h, &cl, new(jwks.Key), t)
@@ -143,15 +145,15 @@ func (v *Verifier) vouch(issuer string, c OwnClaims) (_ Vouched, signingInput st
 
 	a.addSuccessorSession(c.Raw)
 
-	vouched := Vouched{token: a, ownSession: a.Token.Session, err: err}
+	read := AppVerified{token: a, ownSession: a.Token.Session, err: err}
 	a.addNames(c)
 	a.addUnreadName(parts, &cl)
-	return vouched, parts.SigningInput
+	return read, parts.SigningInput
 }
 
-// splitVouched returns the parts of a JWT without its signature, however they are padded. A token of another format has
-// no claims, and is its own signing input.
-func splitVouched(raw string) jws.Compact {
+// splitLeniently returns the parts of a JWT without its signature, however they are padded. A token of another format
+// has no claims, and is its own signing input.
+func splitLeniently(raw string) jws.Compact {
 	decode := func(part string) []byte {
 		decoded, _ := base64.RawURLEncoding.DecodeString(strings.TrimRight(part, "="))
 		return decoded
@@ -194,7 +196,7 @@ func (v *Verified) addNames(c OwnClaims) {
 }
 
 // verify checks the times and, as r says, the revocations. The caller has judged the token's purpose.
-func (v Vouched) verify(r verifyOptions) (*Verified, error) {
+func (v AppVerified) verify(r verifyOptions) (*Verified, error) {
 	if v.err != nil {
 		return nil, v.err
 	}
@@ -213,7 +215,7 @@ func (v Vouched) verify(r verifyOptions) (*Verified, error) {
 }
 
 // Verify is [Verifier.Verify] for this token.
-func (v Vouched) Verify() (*Verified, error) {
+func (v AppVerified) Verify() (*Verified, error) {
 	if v.err != nil {
 		return nil, v.err
 	}
@@ -228,7 +230,7 @@ func (v Vouched) Verify() (*Verified, error) {
 	return verified, nil
 }
 
-func (v Vouched) verifySpellings() (*Verified, error) {
+func (v AppVerified) verifySpellings() (*Verified, error) {
 	if v.written != nil {
 		if _, err := v.written.verify(verifyOptions{}); err != nil {
 			return nil, err
@@ -238,7 +240,7 @@ func (v Vouched) verifySpellings() (*Verified, error) {
 }
 
 // PlanLogout is [Verifier.PlanLogout] for this token.
-func (v Vouched) PlanLogout() LogoutPlan {
+func (v AppVerified) PlanLogout() LogoutPlan {
 	if v.err != nil {
 		return LogoutPlan{Err: v.err}
 	}
@@ -271,14 +273,14 @@ func (v Vouched) PlanLogout() LogoutPlan {
 }
 
 // isRevoked reports whether the verifier has a Checker, and that Checker finds a revocation of the token.
-func (v Vouched) isRevoked() bool {
+func (v AppVerified) isRevoked() bool {
 	c := v.token.verifier.config.Checker
 	return c != nil && check(c, &v.token.Verified) == rescind.Revoked
 }
 
 // Consume is [Verifier.Consume] for this token. It consumes no other token that has the same jti. Before it stores
 // anything, it passes a valid token to admit, which may refuse the use.
-func (v Vouched) Consume(ctx context.Context, c Consumer, mode rescind.Mode, admit func(*Verified) error) error {
+func (v AppVerified) Consume(ctx context.Context, c Consumer, mode rescind.Mode, admit func(*Verified) error) error {
 	var spellings []*Verified
 	for s := &v; s != nil; s = s.written {
 		t, err := s.verifyUnused()
@@ -299,8 +301,8 @@ func (v Vouched) Consume(ctx context.Context, c Consumer, mode rescind.Mode, adm
 	return nil
 }
 
-// verifyUnused is verify, but tells a consumed token from a revoked one.
-func (v Vouched) verifyUnused() (*Verified, error) {
+// verifyUnused is verify, but distinguishes a consumed token from a revoked one.
+func (v AppVerified) verifyUnused() (*Verified, error) {
 	t, err := v.verify(verifyOptions{})
 	if err == errRevoked {
 		for _, f := range v.token.verifier.lookUps(&v.token.Verified) {
@@ -310,48 +312,4 @@ func (v Vouched) verifyUnused() (*Verified, error) {
 		}
 	}
 	return t, err
-}
-
-// The code below gives the spellings of a token one name. An application's own parser may check a signature against
-// decoded bytes, as go-jose does. A holder can then change white space, padding or the spare bits of Base64 at will.
-
-var (
-	toBase64URL = strings.NewReplacer("+", "-", "/", "_", "=", "")
-	base64Run   = regexp.MustCompile(`[\w+/-]+=*`)
-	longRun     = regexp.MustCompile(`[\w+/-]{22}`) // 128 bits of Base64
-	hexRun      = regexp.MustCompile(`[[:xdigit:]-]{32,}`)
-)
-
-// usualSpelling returns the same text for all spellings of raw. That text names the token, and need not be a token.
-func usualSpelling(raw string) string {
-	text := strings.Join(strings.Fields(raw), "")
-	parts := strings.SplitN(text, ".", 6)
-	switch header, _ := decodeAnyBase64(parts[0]); {
-	case len(parts) >= 5 && strict.FindClaim(header, "enc") != nil:
-		// A JWE authenticates neither its encrypted key nor the boundary between its ciphertext and its tag.
-		ciphertext, _ := decodeAnyBase64(parts[3])
-		tag, _ := decodeAnyBase64(parts[4])
-		return usualBase64(parts[0]) + "." + base64.RawURLEncoding.EncodeToString(slices.Concat(ciphertext, tag))
-	case len(parts) >= 3 && strict.FindClaim(header, "alg") != nil:
-		return usualBase64(parts[0]) + "." + usualBase64(parts[1]) + "."
-	}
-	// The format is unknown. Normalise only a token with a long random part, because two different tokens without one
-	// could get the same name.
-	text = hexRun.ReplaceAllStringFunc(text, strings.ToLower)
-	if longRun.MatchString(text) && text != strings.ToLower(text) && text != strings.ToUpper(text) {
-		return base64Run.ReplaceAllStringFunc(text, usualBase64)
-	}
-	return text
-}
-
-func decodeAnyBase64(text string) ([]byte, error) {
-	return base64.RawURLEncoding.DecodeString(toBase64URL.Replace(text))
-}
-
-// usualBase64 returns text in canonical base64url, or unchanged if it is not Base64.
-func usualBase64(text string) string {
-	if decoded, err := decodeAnyBase64(text); err == nil {
-		return base64.RawURLEncoding.EncodeToString(decoded)
-	}
-	return text
 }
