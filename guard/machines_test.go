@@ -79,6 +79,16 @@ func TestLogoutsFailIfTokensNameTheirUserInAnUnknownClaim(t *testing.T) {
 	}
 }
 
+func TestAClientBesideAUserMakesNoMachine(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		ctx := t.Context()
+		wantErr(t, errOf(g.Check(ctx, mint(claims{"sub": "ada", "azp": "web"}))), nil)
+
+		wantText(t, g.LogoutSession(ctx, "phone"), "is stored, but matches no token")
+		wantErr(t, errOf(g.Check(ctx, mint(claims{"sub": "ada", "sid": "phone"}))), token.ErrRevoked)
+	})
+}
+
 // docs/library/followers.md gives this advice for a job that runs after its token has expired.
 func TestAQueuedJobChecksItsStoredToken(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
