@@ -83,7 +83,7 @@ func (r refusing) want503(raw string) {
 func (r refusing) wantRefusal(part string) {
 	r.t.Helper()
 	state := r.Readiness()
-	if !state.IsReady() || !strings.Contains(state.Refusal, part) || part == "" && state.Refusal != "" {
+	if !state.IsReady(true) || !strings.Contains(state.Refusal, part) || part == "" && state.Refusal != "" {
 		r.t.Errorf("the state is %+v, want a ready one with the refusal %q", state, part)
 	}
 }
@@ -208,7 +208,7 @@ func TestReadinessLeavesTheNodesTroubleToItsStatus(t *testing.T) {
 
 	r.node.SetTrouble(rescindtest.Trouble{Stale: true})
 	r.want503(r.tokenOf("ada"))
-	if state := r.Readiness(); !state.WasStale || !state.IsReady() {
+	if state := r.Readiness(); !state.WasStale || !state.IsReady(true) {
 		t.Errorf("after a stale check, the state is %+v", state)
 	}
 	r.wantUnavailable(2)
@@ -232,7 +232,7 @@ func TestReadinessReportsAnUnknownKeyOnlyWhileFetchesFail(t *testing.T) {
 	}))
 	t.Cleanup(provider.Close)
 	r := newRefusing(t, token.TrustedIssuer{Issuer: "shop", Algorithms: []string{"EdDSA"}, JWKSURL: provider.URL})
-	fixtures.Eventually(t, "the keys arrive", func() bool { return r.Readiness().IsReady() })
+	fixtures.Eventually(t, "the keys arrive", func() bool { return r.Readiness().IsReady(true) })
 
 	raw := r.sign(jwt.SigningMethodEdDSA, unknown, "ada")
 	r.want503(raw)

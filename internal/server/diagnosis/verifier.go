@@ -30,7 +30,7 @@ func WithVerifier(st cluster.Status, verifier readiness.State) cluster.Status {
 		})
 	}
 	st.Reasons = slices.Concat(first, st.Reasons)
-	st.Ready = st.Ready && verifier.IsReady()
+	st.Ready = verifier.IsReady(st.Ready)
 
 	isExplained := !st.Ready || cluster.Has(st.Reasons, cluster.ReasonOutOfTouch)
 	lacksLease := st.UsesLeases && !st.Guaranteed // Strict checks then get 503 before the node is out of touch.

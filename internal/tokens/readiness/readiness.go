@@ -1,7 +1,7 @@
 // Package readiness defines what a verifier adds to the state of its node.
 //
-// A program is ready if its node is ready and its verifier's State is too. The readiness probes, the status, the
-// dashboard and the metric rescind_ready all apply that rule.
+// A program is ready if its node is ready and its verifier can accept tokens. The readiness probes, the status, the
+// dashboard and the metric rescind_ready all get that answer from [State.IsReady].
 //
 // A ready program can still answer checks with 503: its node may be out of touch, or the tokens may lack a claim. That
 // must not fail a probe, because some platforms then kill every replica, and a client could cause it. The status and an
@@ -27,5 +27,8 @@ type State struct {
 	WasStale bool
 }
 
-// IsReady reports whether the verifier can accept tokens while its node is ready.
-func (s State) IsReady() bool { return !s.LacksKeys && s.Mismatch == nil }
+// IsReady reports whether a program is ready whose verifier has the state s. Ask the node before the verifier, because
+// a verifier reports no mismatch while its node loads.
+func (s State) IsReady(nodeIsReady bool) bool {
+	return nodeIsReady && !s.LacksKeys && s.Mismatch == nil
+}
