@@ -97,3 +97,11 @@ func TestAllowShortSecretAcceptsSixteenBytes(t *testing.T) {
 		t.Errorf("the log has no warning: %s", log)
 	}
 }
+
+func TestCacheSizeIsBounded(t *testing.T) {
+	for _, size := range []int{-1, 10_000_001} {
+		cfg := guard.Config{Secret: secret, Lifetime: lifetime, CacheSize: size}
+		_, err := guard.New(t.Context(), rescindtest.NewNode(time.Now), cfg)
+		wantText(t, err, "Config.CacheSize")
+	}
+}

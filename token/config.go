@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/secret"
 	"rescind/internal/tokens/rotation"
 	"rescind/token/internal/names"
@@ -24,8 +25,8 @@ const (
 	DefaultMaxLifetime   = names.DefaultMaxLifetime // 30 days, like the default of cluster.Config.MaxLifetime
 	DefaultMaxTokenBytes = 32 << 10
 	defaultMaxDepth      = names.DefaultMaxDepth // 16
-	defaultCacheTokens   = 10_000
-	DefaultCacheBytes    = 32 << 20
+	defaultCacheTokens   = defaults.CacheTokens
+	DefaultCacheBytes    = defaults.CacheBytes // 32 MiB
 
 	DefaultCacheSignatures = 1_200_000
 )
@@ -340,7 +341,7 @@ type VerifierConfig struct {
 	// CacheTokens is the number of verified tokens to cache, so that a repeated token costs a lookup instead of a
 	// signature check. Times and revocations are still checked on every call. A change of an issuer's keys
 	// invalidates its entries, and expired entries are evicted as new ones are added. 0 means 10,000,
-	// and a negative value disables the cache.
+	// and a negative value disables the cache. For a larger number, raise CacheBytes too.
 	CacheTokens int
 
 	// CacheBytes limits the cache's memory, to within about ten per cent. 0 means DefaultCacheBytes, and a negative

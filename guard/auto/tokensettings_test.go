@@ -106,6 +106,23 @@ func TestAStoreKeepsTheLongestLifetimeThroughATotalRestart(t *testing.T) {
 	}
 }
 
+func TestCacheSize(t *testing.T) {
+	t.Parallel()
+	eachImport(t, func(t *testing.T, via entrance) {
+		cfg := guard.Config{Secret: app.Secret, Lifetime: time.Hour, CacheSize: 16}
+		for variable, want := range map[string]int{"": 16, "32": 32} {
+			r := via.startWith(t, cfg, alone, "RESCIND_TOKENS_CACHE_SIZE="+variable)
+			for range 1000 {
+				claims := jwt.MapClaims{"sub": rand.Text(), "iat": time.Now().Unix(), "exp": time.Now().Unix() + 600}
+				r.expect(t, must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(app.Secret)), nil)
+			}
+			if got := r.Verifier().Report().CacheStats().Tokens; got != want {
+				t.Errorf("with the variable %q, the cache holds %d tokens, want %d", variable, got, want)
+			}
+		}
+	})
+}
+
 func TestRotatingTheSecret(t *testing.T) {
 	t.Parallel()
 	eachImport(t, testRotatingTheSecret)

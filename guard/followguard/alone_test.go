@@ -92,12 +92,14 @@ func TestSettingsWithoutAParent(t *testing.T) {
 	t.Parallel()
 	const none = "CLUSTER_FOLLOW=none"
 	mustOpen(t, followguard.Open, guard.Config{}, "CLUSTER_FOLLOW=\"none\"\r", "FOLLOW_KEY=x", "CHECKS_ON_STALE=serve")
+	_, err := tryOpen(t.Context(), followguard.Open, guard.Config{}, none, "TOKENS_CACHE_SIZE=0")
+	wantError(t, err, "RESCIND_TOKENS_CACHE_SIZE")
 
 	for _, value := range []string{"reject", "strict"} {
 		_, err := tryOpen(t.Context(), followguard.Open, guard.Config{}, none, "CHECKS_ON_STALE="+value)
 		wantError(t, err, "RESCIND_CHECKS_ON_STALE (environment): remove it")
 	}
-	_, err := tryOpen(t.Context(), followguard.Open, guard.Config{}, none+",login:7947", "FOLLOW_KEY="+key)
+	_, err = tryOpen(t.Context(), followguard.Open, guard.Config{}, none+",login:7947", "FOLLOW_KEY="+key)
 	wantError(t, err, "only as the whole value")
 	for _, lifetime := range []time.Duration{0, time.Hour} {
 		_, err = tryOpen(t.Context(), auto.Open, guard.Config{Lifetime: lifetime}, none)

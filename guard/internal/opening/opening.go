@@ -38,7 +38,17 @@ func Split(cfg guard.Config) (Application, guard.Config) {
 		Logger:   cmp.Or(cfg.Logger, slog.Default()),
 	}
 	cfg.DB = nil
+	cfg.CacheSize = cacheSize(cfg)
 	return app, cfg
+}
+
+// cacheSize returns the value of the setting's variable, or else that of cfg. The start of the node reports an invalid
+// variable, together with the other problems of the environment.
+func cacheSize(cfg guard.Config) int {
+	setting := settingtext.CacheTokens
+	setting.Default = cfg.CacheSize
+	environ := Environ(cfg.Getenv, []string{settingtext.Variable(setting.Key)})
+	return Take(NewReading(environ), setting)
 }
 
 func secretsOf(cfg guard.Config) [][]byte {

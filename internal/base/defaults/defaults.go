@@ -6,6 +6,7 @@
 package defaults
 
 import (
+	"math"
 	"regexp"
 	"strings"
 	"time"
@@ -69,6 +70,19 @@ const (
 	AccessLifetime            = 15 * time.Minute
 	RetryGrace, MaxRetryGrace = 10 * time.Second, time.Minute
 )
+
+// These are the default and the bound of the number of verified tokens that a verifier caches, and the memory that the
+// default number may take.
+const (
+	CacheTokens, MaxCacheTokens = 10_000, 10_000_000
+	CacheBytes                  = 32 << 20
+)
+
+// CacheBytesFor returns the memory that a cache for this many tokens may take. It grows in proportion from CacheBytes.
+func CacheBytesFor(tokens int) int {
+	bytes := int64(max(tokens, CacheTokens)) * CacheBytes / CacheTokens
+	return int(min(bytes, math.MaxInt))
+}
 
 // MaxBody bounds the body of a request, at the HTTP API and at a guard.
 const MaxBody = 80 << 10

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"runtime/debug"
+
+	"rescind/internal/base/defaults"
 )
 
 // MemoryLimit is the memory limit, in bytes, of an application that embeds a guard. Its methods give the guard's parts
@@ -23,8 +25,14 @@ const (
 // Records returns how many revocations fit into a sixteenth of the limit, up to ceiling.
 func (l MemoryLimit) Records(ceiling int) int { return l.fit(16*wideRecordBytes, ceiling) }
 
-// CacheBytes returns the size of the cache of verified tokens, up to ceiling.
-func (l MemoryLimit) CacheBytes(ceiling int) int { return l.fit(64, ceiling) }
+// CacheBytes returns the memory for a cache of this many verified tokens. If the application has asked for more than
+// the default number, the cache may exceed its usual share and take a quarter of the limit.
+func (l MemoryLimit) CacheBytes(tokens int) int {
+	if tokens > defaults.CacheTokens {
+		return l.fit(4, defaults.CacheBytesFor(tokens))
+	}
+	return l.fit(64, defaults.CacheBytes)
+}
 
 // Signatures returns the number of entries in the signature cache, up to ceiling.
 func (l MemoryLimit) Signatures(ceiling int) int { return l.fit(64*signatureBytes, ceiling) }

@@ -94,6 +94,7 @@ var good = map[string][3]string{
 	"store.stream":               {"a", "b", "c"},
 	"store.url":                  {"postgres://a/b", "mysql://c@d/e", "postgresql:///f?host=g"},
 	"store.url-file":             {"a", "b", "c"},
+	"tokens.cache-size":          {"1", "100_000", "10000000"},
 	"tokens.issuers":             {"i1.yaml", "i2.yaml", "i3.yaml"},
 	"tokens.leeway":              {"0s", "1s", "60s"},
 	"tokens.max-lifetime":        {"1m", "90m", "43920h"},

@@ -85,8 +85,8 @@ func TestMiddlewareIsTimedForBothAlgorithms(t *testing.T) {
 	if err := c.measureMiddleware(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for _, alg := range []string{"hs256", "es256"} {
-		if name := "compare.middleware." + alg + ".3.ratio.golang_jwt"; c.r.Figures[name] <= 0 {
+	for _, row := range []string{"hs256.3", "es256.3", "hs256.3.all_cached"} {
+		if name := "compare.middleware." + row + ".ratio.golang_jwt"; c.r.Figures[name] <= 0 {
 			t.Errorf("%s is missing from %v", name, c.r.Figures)
 		}
 	}

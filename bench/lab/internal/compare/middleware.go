@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,50 +29,99 @@ func (c *comparison) measureMiddleware(ctx context.Context) error {
 		Columns: []report.Label{
 			{"Rescind", "rescind.ns"}, {"golang-jwt alone", "golang_jwt.ns"}, {"with a Redis look-up", "redis.ns"},
 			{"with client-side caching", "redis_cached.ns"}, {"times as fast as golang-jwt", "ratio.golang_jwt"},
+			{"Rescind's caches, MB", "rescind.heap_mb"},
 		},
 		Caption: "Rescind is auto.Open, Protect and ClaimsFrom. Each cache has seen all users. " +
 			"The handlers are called directly, one request at a time. Each time is a mean.",
 	}
-	for _, alg := range []string{"HS256", "ES256"} {
-		for _, users := range c.users {
-			prefix := fmt.Sprintf("compare.middleware.%s.%d.", strings.ToLower(alg), users)
-			err := fixture.With("", func(f *fixture.Fixture) error { return c.timeApps(ctx, f, alg, users, prefix) })
-			if err != nil {
-				return err
-			}
-			c.r.Ratio(prefix+"ratio.golang_jwt", prefix+"golang_jwt.ns", prefix+"rescind.ns")
-			grid.Row(fmt.Sprintf("%s, %d users at random", alg, users), prefix)
+	for _, row := range c.middlewareRows() {
+		if err := fixture.With("", func(f *fixture.Fixture) error { return c.timeApps(ctx, f, row) }); err != nil {
+			return err
 		}
+		prefix := row.prefix()
+		c.r.Ratio(prefix+"ratio.golang_jwt", prefix+"golang_jwt.ns", prefix+"rescind.ns")
+		grid.Row(row.title(), prefix)
 	}
 	c.r.Grid(grid)
 	return nil
 }
 
-// timeApps records the row of one algorithm and one number of users.
-func (c *comparison) timeApps(ctx context.Context, f *fixture.Fixture, alg string, users int, prefix string) error {
-	signer, err := fixture.NewSigner(alg)
+// middlewareRow is one row of the table.
+type middlewareRow struct {
+	alg       string
+	users     int
+	cachesAll bool // The guard's cache has space for the tokens of all users.
+}
+
+// middlewareRows returns a row for each algorithm and number of users, and one with a cache for the most users.
+func (c *comparison) middlewareRows() (rows []middlewareRow) {
+	for _, alg := range []string{"HS256", "ES256"} {
+		for _, users := range c.users {
+			rows = append(rows, middlewareRow{alg: alg, users: users})
+		}
+	}
+	return append(rows, middlewareRow{alg: "HS256", users: slices.Max(c.users), cachesAll: true})
+}
+
+// prefix returns how the names of the row's figures begin.
+func (row middlewareRow) prefix() string {
+	prefix := fmt.Sprintf("compare.middleware.%s.%d.", strings.ToLower(row.alg), row.users)
+	if row.cachesAll {
+		return prefix + "all_cached."
+	}
+	return prefix
+}
+
+func (row middlewareRow) title() string {
+	if row.cachesAll {
+		return fmt.Sprintf("%s, %d users, a cache for all", row.alg, row.users)
+	}
+	return fmt.Sprintf("%s, %d users at random", row.alg, row.users)
+}
+
+// environ returns the variables of the row's guard.
+func (row middlewareRow) environ() []string {
+	environ := []string{"RESCIND_CLUSTER_ALONE=true"}
+	if row.cachesAll {
+		return append(environ, fmt.Sprint("RESCIND_TOKENS_CACHE_SIZE=", row.users))
+	}
+	return environ
+}
+
+// timeApps records the figures of one row.
+func (c *comparison) timeApps(ctx context.Context, f *fixture.Fixture, row middlewareRow) error {
+	users, prefix := row.users, row.prefix()
+	signer, err := fixture.NewSigner(row.alg)
 	if err != nil {
 		return err
 	}
-	ours, err := guardedApp(ctx, f, signer, []string{"RESCIND_CLUSTER_ALONE=true"})
+	ours, err := guardedApp(ctx, f, signer, row.environ())
 	if err != nil {
 		return err
 	}
 	tokens := make([]string, users+loggedOutUsers)
 	err = measure.Parallel(ctx, runtime.GOMAXPROCS(0), len(tokens), func(i int) (err error) {
-		if tokens[i], err = logIn(signer, i); err != nil {
-			return err
-		}
-		handler := ours.hello
-		if i >= users {
-			handler = ours.logout
-		}
-		_, err = timeRequests(handler, tokens[i:i+1], 1)
+		tokens[i], err = logIn(signer, i)
 		return err
 	})
 	if err != nil {
 		return err
 	}
+
+	coldHeap := measure.LiveHeap()
+	err = measure.Parallel(ctx, runtime.GOMAXPROCS(0), len(tokens), func(i int) error {
+		handler := ours.hello
+		if i >= users {
+			handler = ours.logout
+		}
+		_, err := timeRequests(handler, tokens[i:i+1], 1)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	c.r.Set(prefix+"rescind.heap_mb", float64(measure.LiveHeap()-coldHeap)/1e6)
+
 	lists, err := warmDenylists(ctx, f, users)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"math"
 	"runtime/debug"
 
+	"rescind/internal/base/defaults"
 	"rescind/internal/network/admission"
 	"rescind/internal/wiring/config"
 	"rescind/internal/wiring/startup"
@@ -14,7 +15,7 @@ import (
 
 const (
 	// memoryReserve is what a node needs besides its revocations, in bytes. It covers about 50 MB at rest, the store's
-	// buffers, verified tokens, requests, and at most 32 MiB of gossip's repair logs.
+	// buffers, the default cache of tokens, requests, and at most 32 MiB of gossip's repair logs.
 	memoryReserve = 128 << 20
 
 	// recordBytes is the memory for one revocation of a token or a session. See docs/performance/checks.md.
@@ -44,6 +45,8 @@ func (m memoryBudget) capacity() startup.Capacity {
 // After the reserve, unauthenticated clients get the share that package admission sets. The revocations get two thirds
 // of the rest, because a growing table exists twice and the garbage collector needs headroom.
 //
+// A cache of tokens above the default size adds to the reserve, and may take at most half of what the reserve leaves.
+//
 // A small limit of the control group does not keep the node from starting: the revocations get at least an eighth of
 // it.
 func budgetOf(c *config.Config) (memoryBudget, error) {
@@ -55,11 +58,21 @@ func budgetOf(c *config.Config) (memoryBudget, error) {
 	if m.limit == 0 {
 		return m, nil
 	}
+	if c.Memory.FromCgroup {
+		from = "the control group's memory limit"
+	}
+
 	spare := max(m.limit-memoryReserve, 0)
+	extraCache := int64(defaults.CacheBytesFor(c.Tokens.CacheSize) - defaults.CacheBytes)
+	if extraCache > spare/2 {
+		return m, fmt.Errorf("tokens.cache-size is %d, but %s is too small for that: lower tokens.cache-size, or raise "+
+			"the limit to %d MiB", c.Tokens.CacheSize, from, (memoryReserve+2*extraCache)>>20+1)
+	}
+	spare -= extraCache
+
 	m.clients = admission.MemoryFor(spare)
 	m.setBytes = int(max(spare-m.clients, 0) / 3 * 2)
 	if c.Memory.FromCgroup {
-		from = "the control group's memory limit"
 		m.setBytes = max(m.setBytes, int(m.limit/8))
 	}
 	fit := m.setBytes / recordBytes
@@ -72,7 +85,7 @@ func budgetOf(c *config.Config) (memoryBudget, error) {
 	case m.records > fit:
 		return m, fmt.Errorf("revocations.max is %d, but %s is only enough for %d: lower revocations.max, or raise the "+
 			"limit to %d MiB",
-			m.records, from, fit, limitFor(m.records)>>20+1)
+			m.records, from, fit, (limitFor(m.records)+extraCache)>>20+1)
 	}
 	if signatures, most := signatureCacheSize(c), signaturesThatFit(c); signatures > most {
 		return m, fmt.Errorf("tokens.signature-cache is %d, but %s is only enough for %d: lower "+

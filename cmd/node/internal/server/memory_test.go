@@ -39,6 +39,13 @@ func TestMemoryIsSharedOut(t *testing.T) {
 		"too many signatures": {[]string{"--memory.limit=256MiB", "--tokens.signature-cache=900000"}, math.MaxInt64, 0, 0,
 			"tokens.signature-cache is 900000, but memory.limit is only enough for 419430: " +
 				"lower tokens.signature-cache, or raise the limit to 403 MiB"},
+		"a larger cache": {[]string{"--memory.limit=460MiB", "--tokens.cache-size=20000"}, math.MaxInt64,
+			150 << 20 / 28, 150 << 20, ""},
+		"too large a cache": {[]string{"--memory.limit=512MiB", "--tokens.cache-size=100000"}, math.MaxInt64, 0, 0,
+			"tokens.cache-size is 100000, but memory.limit is too small for that: " +
+				"lower tokens.cache-size, or raise the limit to 705 MiB"},
+		"a cache, what it says": {[]string{"--memory.limit=705MiB", "--tokens.cache-size=100000", "--revocations.max=5"},
+			math.MaxInt64, 5, 289 << 20 / 4 * 2, ""},
 		"too little at all": {[]string{"--memory.limit=128MiB"}, math.MaxInt64, 0, 0, "memory.limit is 128 MiB"},
 	} {
 		goMemoryLimit = c.goLimit
@@ -99,6 +106,16 @@ func TestMemoryOfTheControlGroup(t *testing.T) {
 			!strings.Contains(printed.String(), c.says) {
 			t.Errorf("%s: %+v, %v\n%s", name, m, err, printed.String())
 		}
+	}
+}
+
+func TestCacheSizeReachesTheVerifier(t *testing.T) {
+	cfg, err := config.Loader{Args: []string{"--tokens.cache-size=100000"}}.Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c := verifierConfig(cfg, nil, nil); c.CacheTokens != 100_000 || c.CacheBytes != 320<<20 {
+		t.Errorf("got a cache for %d tokens and %d bytes, want 100,000 and 320 MiB", c.CacheTokens, c.CacheBytes)
 	}
 }
 

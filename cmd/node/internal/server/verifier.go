@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"rescind/internal/base/defaults"
 	"rescind/internal/server/statuslist"
 	"rescind/internal/wiring/config"
 	"rescind/token"
@@ -42,6 +43,8 @@ func verifierConfig(cfg *config.Config, c token.Checker, log *slog.Logger) token
 	}
 	return token.VerifierConfig{
 		Checker: c, Leeway: leeway, MaxLifetime: cfg.OwnMaxLifetime(), Logger: log,
+		CacheTokens:     cfg.Tokens.CacheSize,
+		CacheBytes:      defaults.CacheBytesFor(cfg.Tokens.CacheSize),
 		CacheSignatures: cmp.Or(signatureCacheSize(cfg), -1),
 	}
 }
