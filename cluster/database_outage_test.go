@@ -281,19 +281,19 @@ func TestEveryPolicyKeepsItsMeaningAndAnswersTheRollCall(t *testing.T) {
 func TestAParentExcusesOnlyTheTimeOfARollCall(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		r := newDatabaseRig(t, 2)
-		if told := r.nodes[0].feed.heartbeat(); told.Excused != 0 {
+		if told := heartbeatToFollowers(r.nodes[0]); told.Excused != 0 {
 			t.Errorf("a healthy parent reports %+v", told)
 		}
 
 		r.setFaults(databaseDown)
 		time.Sleep(time.Minute)
-		if told := r.nodes[0].feed.heartbeat(); told.Bound < time.Minute || told.Bound-told.Excused > time.Second {
+		if told := heartbeatToFollowers(r.nodes[0]); told.Bound < time.Minute || told.Bound-told.Excused > time.Second {
 			t.Errorf("in a roll call, a parent reports %+v; want the true bound, and nearly all of it excused", told)
 		}
 
 		cutOff(r.nodes[1], true)
 		time.Sleep(pastTheLimit)
-		if told := r.nodes[0].feed.heartbeat(); told.Bound-told.Excused < pastTheLimit {
+		if told := heartbeatToFollowers(r.nodes[0]); told.Bound-told.Excused < pastTheLimit {
 			t.Errorf("a parent that is out of touch reports %+v", told)
 		}
 	})

@@ -9,32 +9,45 @@ import (
 	"sync"
 	"time"
 
-	"rescind/cluster/internal/store"
-
 	"rescind"
+	"rescind/cluster/internal/store"
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/stream"
 	"rescind/gossip"
 )
 
+// Followers configures the feed for followers. A follower keeps a copy of the revocations and checks tokens, but is
+// not a member of the cluster. Zero values select the defaults.
+type Followers struct {
+	Listen string // The host:port on which the feed listens, over TCP. Port 0 picks a free port.
+	stream.Limits
+}
+
 // FollowAddr returns the address that followers connect to, or "" if Config.Followers is nil.
 func (n *Node) FollowAddr() string {
-	if !n.feed.enabled() {
+	if n.followers == nil {
 		return ""
 	}
-	return n.feed.server.Addr().String()
+	return n.followers.server.Addr().String()
 }
 
 // Feed returns the feed that this node's followers read, and the tokens that allow programs to read it over HTTP
 // ([rescind/internal/server/feed]). The feed is nil if Config.Followers is nil.
-func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed.feed, n.feed.readerTokens }
+func (n *Node) Feed() (feed *follow.Feed, tokens []string) {
+	if n.followers == nil {
+		return nil, nil
+	}
+	return n.followers.feed, n.followers.readerTokens
+}
 
 // followerFeed streams this node's records to its followers.
 //
 // The feed never reports to followers that they are more up to date than they are: the loop appends records first, and
-// only then publishes the stream positions and the staleness bound that include them. Without Config.Followers, the
-// feed is off and its methods do nothing. After listen has returned, all methods are safe for concurrent use.
+// only then publishes the stream positions and the staleness bound that include them. After listen has returned,
+// all methods are safe for concurrent use.
+//
+// Without Config.Followers, the node has a nil pointer. The methods with which the core feeds it then do nothing.
 type followerFeed struct {
 	cfg    Config
 	state  *nodeState
@@ -45,19 +58,26 @@ type followerFeed struct {
 	feed         *follow.Feed
 	server       *stream.Server
 	readerTokens []string
+	held         *heldAcks // This is nil unless the node passes leases on to its followers.
 
 	findReachable sync.Once // The first call of reachableSince sets reachableAt.
 	reachableAt   time.Duration
 }
 
+// newFollowerFeed returns nil unless the node has Config.Followers.
 func newFollowerFeed(n *Node) *followerFeed {
+	if n.cfg.Followers == nil {
+		return nil
+	}
 	f := &followerFeed{cfg: n.cfg, state: n.state, store: n.store, set: n.set}
-	if f.cfg.Followers != nil {
-		f.limits, _ = f.cfg.Followers.Resolved() // Config.checkFollowers has already rejected invalid limits.
-		f.feed = follow.NewFeed(follow.FeedConfig{
-			Name: f.cfg.Name, State: f.heartbeat, Set: f.set, LegacyKey: f.set.LegacyKey, Snapshots: f.limits.Snapshots,
-			IsForReaders: f.set.IsForReaders,
-		})
+	f.limits, _ = f.cfg.Followers.Resolved() // Config.checkFollowers has already rejected invalid limits.
+	f.feed = follow.NewFeed(follow.FeedConfig{
+		Name: f.cfg.Name, State: f.heartbeat, Set: f.set, LegacyKey: f.set.LegacyKey, Snapshots: f.limits.Snapshots,
+		IsForReaders: f.set.IsForReaders,
+	})
+	if leases := f.store.Leases; leases != nil {
+		f.held = offerLeases(f.feed.Log, n.counters, n.log)
+		leases.ReportTo(f.feed.Log)
 	}
 	return f
 }
@@ -80,12 +100,10 @@ func (f *followerFeed) listen(d Drivers, requests followerRequests, log *slog.Lo
 	return nil
 }
 
-func (f *followerFeed) enabled() bool { return f.feed != nil }
-
 // close sends the followers to other parents, and returns when all leases have been given back or have run out. The
 // node must end its registration only afterwards, because no logout waits for an unregistered node.
 func (f *followerFeed) close() error {
-	if !f.enabled() {
+	if f == nil {
 		return nil
 	}
 	err := f.server.Close()
@@ -99,7 +117,7 @@ func (f *followerFeed) close() error {
 }
 
 func (f *followerFeed) stats() *FollowStats {
-	if !f.enabled() {
+	if f == nil {
 		return nil
 	}
 	stats := f.server.Stats()
@@ -108,7 +126,7 @@ func (f *followerFeed) stats() *FollowStats {
 
 // outdatedReaders describes this node's feed readers that are too old to enforce suspensions.
 func (f *followerFeed) outdatedReaders() []string {
-	if !f.enabled() {
+	if f == nil {
 		return nil
 	}
 	return f.feed.Outdated(time.Now())
@@ -117,14 +135,14 @@ func (f *followerFeed) outdatedReaders() []string {
 // append sends records to the followers. The records must already be in the set. Callers also pass records that the set
 // held before, because being in the set does not prove that a record has been sent to the followers.
 func (f *followerFeed) append(records ...rescind.Record) {
-	if f.enabled() {
+	if f != nil {
 		f.feed.Append(records...)
 	}
 }
 
 // setSettings sends the recorded settings of each issuer to the followers that ask for leases.
 func (f *followerFeed) setSettings(claims map[string]string) {
-	if f.enabled() {
+	if f != nil {
 		text, _ := json.Marshal(claims) // A map of strings always has a JSON form.
 		f.feed.Log.SetSettings(string(text))
 	}
@@ -133,14 +151,14 @@ func (f *followerFeed) setSettings(claims map[string]string) {
 // publish reports the feed's position in each member's stream to the followers. The parameters held and gapless are the
 // results of store.Agreement.Positions. Only the loop calls it.
 func (f *followerFeed) publish(held []gossip.StreamProgress, gapless bool, v *view) {
-	if f.enabled() && v.Synced {
+	if f != nil && v.Synced {
 		f.feed.Publish(held, gapless)
 	}
 }
 
 // describe reports the cluster's identity and limits, which followers adopt. Only the loop calls it.
 func (f *followerFeed) describe(v *view) {
-	if !f.enabled() || !v.Synced {
+	if f == nil || !v.Synced {
 		return
 	}
 

@@ -62,3 +62,8 @@ func TestPositionIsPublishedWithItsRecord(t *testing.T) {
 		t.Errorf("%d calls of WaitFor had to wait for a record that was already stored", waits)
 	}
 }
+
+// heartbeatToFollowers returns what n would report to followers, even if it has none.
+func heartbeatToFollowers(n *Node) follow.ParentState {
+	return (&followerFeed{cfg: n.cfg, state: n.state, store: n.store}).heartbeat()
+}

@@ -36,7 +36,7 @@ func (w *writer) awaitFollowers(ctx context.Context, followersHaveIt <-chan stru
 	}
 
 	// Followers that had no parent until then still answer from their old list, and need time to return.
-	returnedAt := w.feed.reachableSince(w.life.readyAt) + followersRedialWithin
+	returnedAt := w.followers.reachableSince(w.life.readyAt) + followersRedialWithin
 	time.Sleep(min(returnedAt-steady(), followersRedialWithin))
 	return nil
 }

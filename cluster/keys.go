@@ -1,15 +1,19 @@
 package cluster
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 
+	"rescind/internal/base/defaults"
 	"rescind/internal/base/userfile"
 	"rescind/internal/network/seal"
 	"rescind/internal/protocol/keys"
 	"rescind/internal/storage/durable"
+	"rescind/internal/storage/sqllog"
 )
 
 // LoadKey reads the value for Config.Key from a file, such as the cluster.key that 'rescind keys generate' writes.
@@ -128,4 +132,16 @@ func memberlistKeys(keys [][]byte) (derived [][]byte) {
 		derived = append(derived, key[:])
 	}
 	return derived
+}
+
+// WithStoredKey returns c with the key that its database stores, if c has a database and no key. It waits while the
+// database is unavailable, and founds the list if there is none; see sqllog.FetchKey.
+func (c Config) WithStoredKey(ctx context.Context) (_ Config, err error) {
+	if c.SQL == nil || len(c.Key) > 0 {
+		return c, nil
+	}
+	log := cmp.Or(c.Logger, slog.Default()).With("component", "rescind")
+	c.SQLSetup, err = sqllog.FetchKey(ctx, c.SQL, cmp.Or(c.Cluster, defaults.Cluster), c.SQLSetup.IsUnnamed, log)
+	c.Key = c.SQLSetup.StoredKey
+	return c, err
 }

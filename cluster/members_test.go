@@ -292,7 +292,7 @@ func testSetMembers(t *testing.T) {
 	}
 	fixtures.Eventually(t, "the list takes effect, and followers are sent it", func() bool {
 		q := r.nodes[0].Status().Quorum
-		return q.Size == 3 && q.Before == nil && slices.Equal(r.nodes[0].feed.heartbeat().Members, threeNames)
+		return q.Size == 3 && q.Before == nil && slices.Equal(heartbeatToFollowers(r.nodes[0]).Members, threeNames)
 	})
 	r.stop(3)
 	r.revoke(0, "b", rescind.AckAll)

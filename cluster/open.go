@@ -87,11 +87,7 @@ func Start(cfg Config) (*Node, error) {
 // connect starts the transports and, if configured, the JetStream buckets for one-time tokens and the listener for
 // followers. After an error, the caller must call n.release.
 func (n *Node) connect(d Drivers) error {
-	if leases := n.store.Leases; leases != nil && n.feed.enabled() {
-		n.loop.held = offerLeases(n.feed.feed.Log, n.counters, n.log)
-		leases.ReportTo(n.feed.feed.Log)
-	}
-	natsURL := n.natsServer.clientURL(n.cfg)
+	natsURL := n.natsClientURL()
 	if err := n.network.open(d, n.store, natsURL); err != nil {
 		return err
 	}
@@ -102,8 +98,8 @@ func (n *Node) connect(d Drivers) error {
 		}
 		n.oneTime.strict, n.oneTime.buckets = buckets, buckets
 	}
-	if n.cfg.Followers == nil {
+	if n.followers == nil {
 		return nil
 	}
-	return n.feed.listen(d, n.followerRequests(), n.log)
+	return n.followers.listen(d, n.followerRequests(), n.log)
 }

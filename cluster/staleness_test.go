@@ -151,12 +151,12 @@ func TestANodeThatCannotReadJetStreamRefusesChecks(t *testing.T) {
 
 		r.nats.Shutdown()
 		wantThroughout(t, pastTheLimit+2*time.Second, rescind.Valid, n)
-		if told := n.feed.heartbeat(); !told.Known || told.Bound-told.Excused > replica.DefaultMaxStaleness {
+		if told := heartbeatToFollowers(n); !told.Known || told.Bound-told.Excused > replica.DefaultMaxStaleness {
 			t.Errorf("the node answers checks, but its followers would not: %+v", told)
 		}
 		time.Sleep(defaults.MaxStalenessOnJetStream - pastTheLimit - 2*time.Second)
 		wantRefusing(t, n, "cannot read the stream")
-		if told := n.feed.heartbeat(); told.Bound-told.Excused <= replica.DefaultMaxStaleness {
+		if told := heartbeatToFollowers(n); told.Bound-told.Excused <= replica.DefaultMaxStaleness {
 			t.Errorf("the node refuses checks, but its followers would not: %+v", told)
 		}
 

@@ -1,13 +1,10 @@
 package cluster
 
 import (
-	"fmt"
 	"iter"
 
 	"rescind"
 	"rescind/cluster/internal/database"
-	"rescind/cluster/internal/disk"
-	"rescind/cluster/internal/jetstream"
 	"rescind/cluster/internal/memory"
 	"rescind/cluster/internal/store"
 	"rescind/gossip"
@@ -58,34 +55,6 @@ func (n *Node) openDatabase(settings store.Settings) (store.Store, error) {
 	return database.Open(own, tables, nodeForStore{n}), nil
 }
 
-func (n *Node) openJetStream(d Drivers, settings store.Settings) (store.Store, error) {
-	cfg := n.cfg
-	sealers, err := cfg.sealers("shared log")
-	if err != nil {
-		return store.Store{}, err
-	}
-	k := durable.StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck(), Sealers: sealers, Ring: cfg.ring()}
-	stream, err := d.OpenStream(cfg, n.natsServer.clientURL(cfg), k, n.log)
-	if err != nil {
-		return store.Store{}, fmt.Errorf("open %w", err)
-	}
-	return jetstream.Open(settings, stream, nodeForStore{n}), nil
-}
-
-func (n *Node) openDisk(d Drivers, settings store.Settings) (store.Store, error) {
-	cfg := n.cfg
-	dir, err := d.OpenDisk(cfg, durable.StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck()}, n.log)
-	if err != nil {
-		return store.Store{}, fmt.Errorf("open the revocations in %s: %w", cfg.DataDir, err)
-	}
-
-	own := disk.Config{Settings: settings, Members: cfg.Members, Bootstrap: cfg.Bootstrap}
-	if cfg.Gossip != nil {
-		own.Seeds = cfg.Gossip.Join
-	}
-	return disk.Open(own, dir, nodeForStore{n}), nil
-}
-
 // nodeForStore is a Node as its store sees it. Node.assemble creates most of the node's parts after the store has
 // opened.
 type nodeForStore struct{ node *Node }
@@ -105,7 +74,7 @@ func (m nodeForStore) View() *store.View {
 
 func (m nodeForStore) Merge(records []rescind.Record, isCopy bool) {
 	if changed := m.node.records.mergeStored(records); changed > 0 || !isCopy {
-		m.node.feed.append(records...)
+		m.node.followers.append(records...)
 	}
 }
 

@@ -69,11 +69,11 @@ type NotEnforcing struct {
 
 // suspender suspends and reinstates subjects. All methods are safe for concurrent use.
 type suspender struct {
-	state   *nodeState
-	set     *filter.Set
-	replica *replica.Replica
-	writer  *writer
-	feed    *followerFeed
+	state     *nodeState
+	set       *filter.Set
+	replica   *replica.Replica
+	writer    *writer
+	followers *followerFeed
 }
 
 // checkStamp refuses a request that is dated in the future, because it would win over later decisions. checkStamp also
@@ -123,7 +123,7 @@ func (s *suspender) decide(
 		return s.writer.submit(ctx, r, submission{start: start, issuer: issuer, ack: ack})
 	}
 	receipt, err := s.replica.Decide(request, ack, s.state.now(), submit)
-	if outdated := s.feed.outdatedReaders(); suspends && len(outdated) > 0 {
+	if outdated := s.followers.outdatedReaders(); suspends && len(outdated) > 0 {
 		receipt.Warnings = append(receipt.Warnings, fmt.Sprintf("Some feed readers are too old to enforce "+
 			"suspensions, and accept the tokens that the subject gets from now on. Upgrade %s.",
 			listNames(outdated)))
@@ -134,7 +134,7 @@ func (s *suspender) decide(
 // notEnforcing returns the readers that are too old to enforce suspensions. It returns nil if there are none, or if no
 // subject is currently suspended.
 func (s *suspender) notEnforcing() *NotEnforcing {
-	outdated := s.feed.outdatedReaders()
+	outdated := s.followers.outdatedReaders()
 	if len(outdated) == 0 || !s.set.AnySuspended(s.state.nowMillis()) {
 		return nil
 	}

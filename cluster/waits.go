@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"sync"
 	"time"
 
-	"rescind/cluster/internal/store"
-
 	"rescind"
+	"rescind/cluster/internal/store"
 	"rescind/gossip"
 	"rescind/internal/protocol/freshness"
 	"rescind/internal/protocol/nodeapi"
@@ -148,7 +149,7 @@ func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
 	// The followers' leases run out together with the replicas' leases, so their wait begins now.
 	var followersHaveIt <-chan struct{}
 	if waiter.awaits.has(ownFollowers) {
-		followersHaveIt = w.feed.enforced()
+		followersHaveIt = w.followers.enforced()
 	}
 	if waiter.awaits.has(registeredReplicas) {
 		w.awaitRegistered(ctx, waiter)
@@ -258,6 +259,34 @@ func (w *writer) awaitEnoughNodes(ctx context.Context, waiter *ackWaiter) error 
 		return rescind.ErrUnconfirmed
 	}
 	return nil
+}
+
+// missedDeadlines counts the replicas for which a logout has waited in vain, and logs one such logout a minute. That
+// line is no warning, because any start or crash can cause it; package database warns of a cause that lasts. It is
+// safe for concurrent use.
+type missedDeadlines struct {
+	state    *nodeState
+	counters *counters
+	log      *slog.Logger
+
+	mu     sync.Mutex // mu guards misses.
+	misses store.Episode
+}
+
+// note takes the replicas that had not acknowledged a logout when its wait ended.
+func (d *missedDeadlines) note(late []gossip.Origin, waited time.Duration) {
+	if len(late) == 0 {
+		return
+	}
+	d.counters.MissedDeadlines.Add(uint64(len(late)))
+
+	d.mu.Lock()
+	isDue := d.misses.IsDue(steady(), time.Minute)
+	d.mu.Unlock()
+	if isDue {
+		d.log.Info("a logout was slow, because some replicas did not acknowledge it",
+			"waited", waited.String(), "replicas", len(late), "replica", store.NameAmong(d.state.members(), late[0]))
+	}
 }
 
 // awaitClosed waits until c is closed or ctx ends, and reports whether c is closed.

@@ -125,7 +125,7 @@ func TestALogoutWaitsForTheLeaseHolders(t *testing.T) {
 		r := newDatabaseRig(t, 1)
 		parent := r.add(followed)
 		r.settle()
-		parent.writer.feed = &followerFeed{feed: &follow.Feed{Log: slowFollowers{delay: delay}}}
+		parent.writer.followers = &followerFeed{feed: &follow.Feed{Log: slowFollowers{delay: delay}}}
 
 		rev := lastingLogoutOf("a", time.Now())
 		wantWait(t, "ack=local", 0, func() { must(parent.Revoke(t.Context(), rev, rescind.AckLocal)) })

@@ -23,7 +23,7 @@
 //	follow/leases.go                      grants leases, and dates them on the follower's clock
 //	follow/rows.go                        lets a follower resume at another member
 //	[Table]                               waits for the followers' acknowledgements
-//	cluster/heldacks.go                   holds back the parent's messages
+//	cluster/followers_acks.go             holds back the parent's messages
 //	[Gate]                                holds back the follower's checks
 //
 // This package is not for applications, which use [rescind/guard].

@@ -22,8 +22,7 @@ const (
 	warnOfExpiryEvery = 10 * time.Second
 )
 
-// heldAcks holds back a parent's acknowledgements. A replica without followers has a nil pointer, which holds nothing
-// back. All methods are safe for concurrent use.
+// heldAcks holds back a parent's acknowledgements. All methods are safe for concurrent use.
 type heldAcks struct {
 	feed     lease.Feed
 	messages atomic.Int64 // This many messages are being held.
@@ -49,7 +48,7 @@ func offerLeases(feed lease.Feed, counters *counters, log *slog.Logger) *heldAck
 // To the peers, this is a delay of at most 400 ms in the network. They suspect a node only after more than a second,
 // and a delay only widens their bounds on its clock.
 func (h *heldAcks) send(n *network, out gossip.Outgoing, via route) {
-	if h == nil || !acknowledges(out.Message) {
+	if !acknowledges(out.Message) {
 		n.send(out, via)
 		return
 	}

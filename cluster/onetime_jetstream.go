@@ -9,14 +9,33 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/cluster/internal/store"
-
 	"rescind"
+	"rescind/cluster/internal/store"
 	"rescind/filter"
 	"rescind/internal/base/retry"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/storage/durable"
 )
+
+// OneTime configures strict one-time tokens, which the whole cluster accepts at most once. The NATS servers of
+// Config.NATS decide which use of a token is the first, and must have JetStream enabled. The node enables JetStream on
+// its embedded server (NATS.Embed). Every node must use the same servers and the same number of buckets.
+type OneTime struct {
+	// Buckets is the number of key-value buckets that the tokens are spread over. 0 means 4; the maximum is 64.
+	Buckets int
+	// Replicas is the number of servers that store each bucket: 1, 3 or 5. 0 means 1.
+	Replicas int
+
+	// DangerouslyAssumeSync allows NATS servers that are not embedded in a node. Each server must be configured
+	// with sync_interval: always, which the node cannot verify. Without that setting, a token can be used a second
+	// time after a power failure.
+	DangerouslyAssumeSync bool
+
+	// Domain is the JetStream domain of the buckets. Empty means SharedLog.Domain or, if that is not set either, the
+	// domain of the servers that the node connects to. If the buckets already exist in those servers' domain, the node
+	// keeps using them.
+	Domain string
+}
 
 // strictClaims enforces one-time tokens in strict mode. Before a node accepts such a token, it claims the token (marks
 // it as used) in JetStream buckets that all nodes share. strictClaims guarantees that at most one claim of a token

@@ -29,7 +29,7 @@ type leaseHolder struct {
 
 // attachHolder connects a follower that speaks the given version of the feed, and returns when it has a lease.
 func attachHolder(t *testing.T, parent *Node, version uint64) *leaseHolder {
-	h := &leaseHolder{Gate: lease.NewGate(steady), version: version, parent: follow.NewParent(parent.feed.feed)}
+	h := &leaseHolder{Gate: lease.NewGate(steady), version: version, parent: follow.NewParent(parent.followers.feed)}
 	h.child = follow.NewChild(follow.ChildConfig{Name: "orders", Instance: 1, Leases: h})
 	h.child.Connected(h.now())
 

@@ -8,8 +8,9 @@ import (
 	"rescind/cluster/internal/store"
 )
 
-// The replicas of a large fleet acknowledge a record at once if its write asks all of them, and otherwise only on
-// request. This file chooses when a write asks. The store chooses whom.
+// In a large fleet, the replicas of one database are too many to exchange heartbeats. They acknowledge a record at once
+// if its write asks all of them, and otherwise only on request. This file chooses when a write asks. The store
+// chooses whom.
 
 const (
 	// askAfter is how long a write waits for a further acknowledgement before its first request. The time counts from the
@@ -19,6 +20,17 @@ const (
 	// Each round of requests quadruples the pause. That happens at most maxRounds times.
 	maxRounds = 4
 )
+
+// largeFleet returns the number of replicas if they are too many to be each other's members, and otherwise 0.
+func (s *nodeState) largeFleet() int {
+	if s.store.Registry == nil {
+		return 0
+	}
+	return s.store.Registry.Large()
+}
+
+// isQuiet reports whether this node belongs to a large fleet, and exchanges heartbeats with nobody.
+func (s *nodeState) isQuiet() bool { return s.largeFleet() > 0 && len(s.members()) == 0 }
 
 // ackRequests is the progress of one write's requests. The mutex of its ackWaiter guards it.
 type ackRequests struct {

@@ -2,14 +2,31 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 
 	"rescind"
+	"rescind/cluster/internal/disk"
+	"rescind/cluster/internal/store"
 	"rescind/filter"
 	"rescind/internal/protocol/keys"
 	"rescind/internal/replica"
 	"rescind/internal/storage/durable"
 )
+
+func (n *Node) openDisk(d Drivers, settings store.Settings) (store.Store, error) {
+	cfg := n.cfg
+	dir, err := d.OpenDisk(cfg, durable.StoreKeys{Check: cfg.keyCheck(), LegacyCheck: cfg.legacyKeyCheck()}, n.log)
+	if err != nil {
+		return store.Store{}, fmt.Errorf("open the revocations in %s: %w", cfg.DataDir, err)
+	}
+
+	own := disk.Config{Settings: settings, Members: cfg.Members, Bootstrap: cfg.Bootstrap}
+	if cfg.Gossip != nil {
+		own.Seeds = cfg.Gossip.Join
+	}
+	return disk.Open(own, dir, nodeForStore{n}), nil
+}
 
 // ReadDisk returns the list in the data directory of cfg, in a node without storage or peers. Opening a directory locks
 // it and starts a new epoch there, so pass a copy.
