@@ -70,7 +70,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	return out.WriteSet(ctx, n.set, rescind.MillisOf(n.cfg.Now()))
 }
 
-// beginBackup returns the records that precede the set in a backup, or the reason why the set is unfit for one. Only a
+// beginBackup returns the records that precede the set in a backup, or an error if the set cannot be backed up. Only a
 // list in memory has such records, which carry its start time.
 func (n *Node) beginBackup(v *view) ([]rescind.Record, error) {
 	switch {

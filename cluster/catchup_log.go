@@ -15,7 +15,7 @@ import (
 // reader can tell whether the log has lost any.
 const logSettleTime = 3 * defaults.MarkEvery
 
-// noteRead tells the protocol core how far this node has read each member's records, if there is a shared log.
+// noteRead reports to the core how far this node has read each member's records, if there is a shared log.
 func (m *catchUp) noteRead(core *gossip.Core) {
 	if m.shared == nil {
 		return

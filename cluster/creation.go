@@ -55,7 +55,7 @@ func newListCreator(l *loop, r *replica.Replica, stored store.Loaded, log *slog.
 	}
 }
 
-// create writes the record as soon as this node can tell what it must say. The loop calls create before each view and
+// create writes the record as soon as this node knows what it must contain. The loop calls create before each view and
 // each commit, so a data directory is never marked as complete without the record.
 func (c *listCreator) create(core *gossip.Core) {
 	if !c.isPending {
@@ -108,7 +108,7 @@ func (c *listCreator) createNew() {
 const onlyForFirstDeployment = "store.empty-until is only for a first deployment, and undoes logouts after the loss " +
 	"of a list"
 
-// startTimeAt rounds now up to a whole second, because iat is rounded down. An earlier start time would admit tokens
+// startTimeAt rounds now up to a whole second, because iat is rounded down. An earlier start time would accept tokens
 // from before now.
 func startTimeAt(now time.Time) rescind.Millis { return (rescind.MillisOf(now) + 999) / 1000 * 1000 }
 

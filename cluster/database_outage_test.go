@@ -281,20 +281,21 @@ func TestEveryPolicyKeepsItsMeaningAndAnswersTheRollCall(t *testing.T) {
 func TestAParentExcusesOnlyTheTimeOfARollCall(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		r := newDatabaseRig(t, 2)
-		if told := heartbeatToFollowers(r.nodes[0]); told.Excused != 0 {
-			t.Errorf("a healthy parent reports %+v", told)
+		if report := heartbeatToFollowers(r.nodes[0]); report.Excused != 0 {
+			t.Errorf("a healthy parent reports %+v", report)
 		}
 
 		r.setFaults(databaseDown)
 		time.Sleep(time.Minute)
-		if told := heartbeatToFollowers(r.nodes[0]); told.Bound < time.Minute || told.Bound-told.Excused > time.Second {
-			t.Errorf("in a roll call, a parent reports %+v; want the true bound, and nearly all of it excused", told)
+		report := heartbeatToFollowers(r.nodes[0])
+		if report.Bound < time.Minute || report.Bound-report.Excused > time.Second {
+			t.Errorf("in a roll call, a parent reports %+v; want the true bound, and nearly all of it excused", report)
 		}
 
 		cutOff(r.nodes[1], true)
 		time.Sleep(pastTheLimit)
-		if told := heartbeatToFollowers(r.nodes[0]); told.Bound-told.Excused < pastTheLimit {
-			t.Errorf("a parent that is out of touch reports %+v", told)
+		if report := heartbeatToFollowers(r.nodes[0]); report.Bound-report.Excused < pastTheLimit {
+			t.Errorf("a parent that is out of touch reports %+v", report)
 		}
 	})
 }

@@ -104,9 +104,9 @@ func (s databaseScript) pause() {
 
 // withOne calls f with a replica that has been ready and is not frozen, if there is one.
 func (s databaseScript) withOne(f func(*worldReplica)) {
-	isUnfit := func(r *worldReplica) bool { return r.readyAt == 0 || r.thaw != nil }
-	if fit := slices.DeleteFunc(s.running(), isUnfit); len(fit) > 0 {
-		f(pick(s.random, fit...))
+	isStartingOrFrozen := func(r *worldReplica) bool { return r.readyAt == 0 || r.thaw != nil }
+	if serving := slices.DeleteFunc(s.running(), isStartingOrFrozen); len(serving) > 0 {
+		f(pick(s.random, serving...))
 	}
 }
 

@@ -144,7 +144,7 @@ func testRestoredWhileTheClockWasBehind(t *testing.T) {
 	again := start(copied)
 	defer again.Close()
 	if epoch := again.store.Identity.Epoch; epoch <= reached {
-		t.Errorf("started again it begins epoch %d, and was heard in %d", epoch, reached)
+		t.Errorf("started again it begins epoch %d, and its peers know epoch %d", epoch, reached)
 	}
 	counts(again)
 }

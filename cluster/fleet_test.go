@@ -294,10 +294,12 @@ func testSilentReplica(t *testing.T, r *databaseRig) {
 	time.Sleep(time.Second) // The replicas answer the earlier requests after their next read.
 	cutOff(r.nodes[1], true)
 	before := r.costSoFar()
-	wantWait(t, "a logout beside a silent replica", sqllog.FreshFor, func() { r.revoke(0, "cut off", rescind.AckDefault) })
+	wantWait(t, "a logout beside an unreachable replica", sqllog.FreshFor, func() {
+		r.revoke(0, "cut off", rescind.AckDefault)
+	})
 	r.wantRefusedAtOnce(tokenOf("cut off"))
 	if extra := r.costSoFar().minus(before).messages - 2*(len(r.nodes)-1); extra > 6 {
-		t.Errorf("the silent replica has caused %d further messages", extra)
+		t.Errorf("the unreachable replica has caused %d further messages", extra)
 	}
 
 	r.stop(1)

@@ -100,7 +100,7 @@ func (f *followerFeed) listen(d Drivers, requests followerRequests, log *slog.Lo
 	return nil
 }
 
-// close sends the followers to other parents, and returns when all leases have been given back or have run out. The
+// close sends the followers to other parents, and returns when all leases have been given back or have expired. The
 // node must end its registration only afterwards, because no logout waits for an unregistered node.
 func (f *followerFeed) close() error {
 	if f == nil {

@@ -16,7 +16,7 @@ import (
 
 const (
 	// maxHeldMessages limits the messages that wait for followers. Further messages are dropped. A peer repeats a
-	// record whose acknowledgement is dropped, and its logout returns when the leases have run out.
+	// record whose acknowledgement is dropped, and its logout returns when the leases have expired.
 	maxHeldMessages = 4096
 
 	warnOfExpiryEvery = 10 * time.Second
@@ -43,7 +43,7 @@ func offerLeases(feed lease.Feed, counters *counters, log *slog.Logger) *heldAck
 }
 
 // send passes a message to the network, after the followers' acknowledgements if the message can acknowledge a record.
-// A heartbeat can, because it states how many of each peer's records this node has.
+// A heartbeat can, because it reports how many of each peer's records this node has.
 //
 // To the peers, this is a delay of at most 400 ms in the network. They suspect a node only after more than a second,
 // and a delay only widens their bounds on its clock.

@@ -28,7 +28,7 @@ func TestFollowersWriteWithinBounds(t *testing.T) {
 	}{
 		"good":             {func(*rescind.Record) {}, ""},
 		"for years":        {func(r *rescind.Record) { r.ExpiresAt = now.Add(1000 * time.Hour) }, "expires_at"},
-		"lapsed":           {func(r *rescind.Record) { r.ExpiresAt = now.Add(-time.Hour) }, "expires_at"},
+		"expired":          {func(r *rescind.Record) { r.ExpiresAt = now.Add(-time.Hour) }, "expires_at"},
 		"of tomorrow":      {func(r *rescind.Record) { r.IssuedBefore = now.Add(24 * time.Hour) }, "issued_before"},
 		"of no scope":      {func(r *rescind.Record) { r.Digest = rescind.Digest{} }, "scope"},
 		"for any iat ever": {func(r *rescind.Record) { r.IssuedBefore = rescind.Ever }, "issued_before"},

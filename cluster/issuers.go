@@ -16,7 +16,7 @@ import (
 // This file has the methods with which a program keeps its settings for issuers compatible with the list. Package
 // filing has the rule, and package namekeeper calls most of them.
 
-// State adds facts to the list's statement about its issuers, with the capacity of an administrator. It does not wait
+// State adds facts to the issuers that the list has recorded, with the capacity of an administrator. It does not wait
 // until they are stored, because any later record of this node is stored after them. It is not for applications.
 func (n *Node) State(ctx context.Context, facts []filing.Fact) error {
 	if err := n.state.checkAccepting(); err != nil {
@@ -92,7 +92,7 @@ func (n *Node) RecordSettings(ctx context.Context, settings IssuerSettings) {
 // SettingsReader returns a reader of the settings in the node's database, or nil if the node has no database.
 func (n *Node) SettingsReader() issuerrow.Reader { return n.store.Tables }
 
-// withoutFormerNames deletes the settings of each issuer that now files under another of the names.
+// withoutFormerNames deletes the settings of each issuer whose records are now stored under another of the names.
 func withoutFormerNames(l filing.List, byName map[string]string) map[string]string {
 	names := slices.Collect(maps.Keys(byName))
 	maps.DeleteFunc(byName, func(name, _ string) bool {

@@ -53,7 +53,7 @@ func readGoldenStatement(t *testing.T, dir string) {
 	restored := goldenRig(t, t.TempDir(), 1, later).nodes[0]
 	must(restored.Restore(t.Context(), bytes.NewReader(must(os.ReadFile(dir+"/backup")))))
 
-	for from, n := range map[string]*Node{"backup": restored, "folder": goldenRig(t, dir, 1, later).nodes[0]} {
+	for from, n := range map[string]*Node{"backup": restored, "data directory": goldenRig(t, dir, 1, later).nodes[0]} {
 		l := filing.Read(n)
 		if due := filing.Due(l, []filing.Entry{goldenEntry}); len(due) > 0 {
 			t.Errorf("the statement from the %s lacks the facts %v", from, due)

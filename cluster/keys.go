@@ -135,7 +135,7 @@ func memberlistKeys(keys [][]byte) (derived [][]byte) {
 }
 
 // WithStoredKey returns c with the key that its database stores, if c has a database and no key. It waits while the
-// database is unavailable, and founds the list if there is none; see sqllog.FetchKey.
+// database is unavailable, and creates the list if there is none; see sqllog.FetchKey.
 func (c Config) WithStoredKey(ctx context.Context) (_ Config, err error) {
 	if c.SQL == nil || len(c.Key) > 0 {
 		return c, nil

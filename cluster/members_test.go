@@ -124,7 +124,7 @@ func testNamedDataDirLost(t *testing.T) {
 	r.cfgs[2].JoinTimeout = 100 * time.Millisecond
 	r.start(2)
 	r.start(0)
-	fixtures.Eventually(t, "the empty folder waits for both others", func() bool {
+	fixtures.Eventually(t, "the empty data directory waits for both others", func() bool {
 		return slices.ContainsFunc(r.nodes[2].Status().Reasons, func(r Reason) bool {
 			return r.Kind == ReasonNoMajority && strings.Contains(r.Text, "accept-loss")
 		})
@@ -198,7 +198,7 @@ func testNotNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.Close() })
-	fixtures.Eventually(t, "it is told", func() bool {
+	fixtures.Eventually(t, "it is notified", func() bool {
 		st := n.Status()
 		return Has(st.Reasons, ReasonNotNamed) && strings.Contains(fmt.Sprint(st.Reasons), "package follower")
 	})
@@ -257,7 +257,7 @@ func testNamedListGrowsAndShrinks(t *testing.T) {
 			})
 		}
 		for _, i := range nodes {
-			fixtures.Eventually(t, "the list is in force", func() bool {
+			fixtures.Eventually(t, "the list is in effect", func() bool {
 				q := r.nodes[i].Status().Quorum
 				return slices.Equal(q.Names, names) && q.Before == nil && len(q.Missing) == 0
 			})

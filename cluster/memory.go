@@ -17,7 +17,7 @@ import (
 // Config.MaxLifetime.
 //
 // A starting replica copies the list and its start time from a peer. If it finds none, it starts a new list after three
-// seconds. It waits longer if a transport fails or seeds are silent, and stays unready if most seeds are silent. A new
+// seconds. It waits longer if a transport or a seed fails, and stays unready if most seeds are unreachable. A new
 // list is provisional, and confirms no revocation, until two conditions hold: most replicas are reached, and either the
 // seeds lead to a replica or NATS works. docs/internals/membership.md has the rules.
 //

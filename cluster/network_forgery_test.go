@@ -57,7 +57,7 @@ func testRogueMessageStopsNobody(t *testing.T) {
 			}
 		}
 		if st.Counters.Unsigned != 2 || !st.Staleness.Known {
-			t.Errorf("n%d has refused %d messages, want 2; it states a bound: %v", i, st.Counters.Unsigned, st.Staleness.Known)
+			t.Errorf("n%d has refused %d messages, want 2; it knows a bound: %v", i, st.Counters.Unsigned, st.Staleness.Known)
 		}
 	}
 }

@@ -132,7 +132,7 @@ func testNATSWriteDeadline(t *testing.T) {
 	})
 	ids := r.burst(0, 100, "after-the-cut-")
 	if r.nodes[1].Check(tokenOf(ids[99])) == rescind.Revoked {
-		t.Error("the clogged node has heard of it: nothing was lost")
+		t.Error("the clogged node has received it: nothing was lost")
 	}
 	unclog()
 	for _, id := range ids {
@@ -264,7 +264,7 @@ func testSmallMaxPayload(t *testing.T) {
 		t.Errorf("the server takes %d bytes, says the transport", most)
 	}
 	second := r.start(1)
-	fixtures.Eventually(t, "the newcomer is ready", func() bool { return second.Status().Ready })
+	fixtures.Eventually(t, "the joining node is ready", func() bool { return second.Status().Ready })
 	if n := second.Status().Total; n != live {
 		t.Errorf("it is ready with %d of %d", n, live)
 	}

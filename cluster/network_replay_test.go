@@ -56,7 +56,7 @@ func testReplayedMessages(t *testing.T) {
 	sealed := recorded(n, 79, 0, &gossip.Heartbeat{N: 1, Name: "new"})
 	n.network.receive("gossip", sealed)
 	n.network.receive("nats", sealed)
-	fixtures.Eventually(t, "a member that is heard now", func() bool { return len(n.Status().Members) == 2 })
+	fixtures.Eventually(t, "a member that is reached now", func() bool { return len(n.Status().Members) == 2 })
 	if c := n.Status().Counters; c.Duplicates != duplicates+1 || c.Replayed != before.Replayed+4 {
 		t.Errorf("what two transports bring is counted as %d duplicates and %d replays",
 			c.Duplicates-duplicates, c.Replayed-before.Replayed-4)

@@ -24,7 +24,7 @@ const (
 	// maxDeferredRest lets the anti-entropy goroutine work in bursts. Each read adds to the sleep that the goroutine
 	// owes (see comparePause), but the goroutine sleeps only when it owes more than maxDeferredRest.
 	//
-	// Sleeping in the middle of a comparison with a peer would cause extra work, because every revocation that arrives
+	// Sleeping in the middle of an anti-entropy round would cause extra work, because every revocation that arrives
 	// meanwhile looks like a difference between the two nodes.
 	maxDeferredRest = 8 * time.Second
 )
@@ -72,7 +72,7 @@ func (r *readers) submit(core *gossip.Core, ready gossip.Ready) {
 		r.enqueue(r.compares, &read{
 			execute: func() {
 				// Nodes delete expired records at different moments, so such records would look like differences.
-				// Compare only records that no node can delete before the comparison ends. The wall clock is safe for
+				// Compare only records that no node can delete before the round ends. The wall clock is safe for
 				// this cutoff, because the clock that nodes use for deletion is never ahead of it.
 				found = c.Against(r.set, recordfmt.FirstUnswept(rescind.MillisOf(r.now()), gossip.CompareSpan))
 			},

@@ -41,7 +41,7 @@ func testAWithdrawnIssuerFreesCapacity(t *testing.T) {
 	check := func(i int) {
 		t.Helper()
 		n := r.nodes[i]
-		fixtures.Eventually(t, fmt.Sprintf("room on node %d", i), func() bool { return n.set.Len() < most/2 })
+		fixtures.Eventually(t, fmt.Sprintf("capacity on node %d", i), func() bool { return n.set.Len() < most/2 })
 		future := rescind.MillisOf(time.Now().Add(time.Minute))
 		for _, token := range []rescind.Token{
 			{Issuer: rogue, ID: "x", Session: "3"}, {Issuer: rogue, ID: "never named", IssuedAt: future},
@@ -65,7 +65,7 @@ func testAWithdrawnIssuerFreesCapacity(t *testing.T) {
 	r.cfgs[2].Name, r.cfgs[2].DataDir = "late", t.TempDir()
 	r.nodes = append(r.nodes, nil)
 	r.start(2)
-	fixtures.Eventually(t, "the newcomer to be ready", func() bool { return r.nodes[2].Status().Ready })
+	fixtures.Eventually(t, "the joining node to be ready", func() bool { return r.nodes[2].Status().Ready })
 	check(2)
 	r.refused("ours")
 	// Withdrawn again, and revoked again, it takes no place.
@@ -110,7 +110,7 @@ func TestWithdrawIsForIssuers(t *testing.T) {
 		_, detail := problem.Describe(err)
 		if !strings.HasPrefix(detail, fmt.Sprint(maxWithdrawn, " issuers")) ||
 			!strings.Contains(detail, "without withdraw") || strings.Contains(detail, "revocations.max") {
-			t.Errorf("the client is told %q", detail)
+			t.Errorf("the client gets %q", detail)
 		}
 		rev.Withdraw = false
 		if _, err := n.Revoke(t.Context(), rev, rescind.AckLocal); err != nil {

@@ -62,7 +62,7 @@ func TestNoLevelShortensTheWaitForEveryMember(t *testing.T) {
 		}
 
 		cutOff(r.nodes[2], true)
-		wantWait(t, "a logout beside a silent member", gossip.UrgentFor, func() { r.revoke(0, "late", 1) })
+		wantWait(t, "a logout beside an unreachable member", gossip.UrgentFor, func() { r.revoke(0, "late", 1) })
 	})
 }
 
@@ -151,13 +151,13 @@ func TestANodeThatCannotReadJetStreamRefusesChecks(t *testing.T) {
 
 		r.nats.Shutdown()
 		wantThroughout(t, pastTheLimit+2*time.Second, rescind.Valid, n)
-		if told := heartbeatToFollowers(n); !told.Known || told.Bound-told.Excused > replica.DefaultMaxStaleness {
-			t.Errorf("the node answers checks, but its followers would not: %+v", told)
+		if report := heartbeatToFollowers(n); !report.Known || report.Bound-report.Excused > replica.DefaultMaxStaleness {
+			t.Errorf("the node answers checks, but its followers would not: %+v", report)
 		}
 		time.Sleep(defaults.MaxStalenessOnJetStream - pastTheLimit - 2*time.Second)
 		wantRefusing(t, n, "cannot read the stream")
-		if told := heartbeatToFollowers(n); told.Bound-told.Excused <= replica.DefaultMaxStaleness {
-			t.Errorf("the node refuses checks, but its followers would not: %+v", told)
+		if report := heartbeatToFollowers(n); report.Bound-report.Excused <= replica.DefaultMaxStaleness {
+			t.Errorf("the node refuses checks, but its followers would not: %+v", report)
 		}
 
 		r.serve()

@@ -14,7 +14,8 @@ import (
 //     both transports. A record that the core might not resend uses both at once.
 //   - In a large fleet, a new record goes over NATS alone, where one message replaces a datagram to each replica. If
 //     the core resends the record, it uses both transports.
-//   - In memory, a slow heartbeat goes over gossip alone. If it is lost, the receivers ask for fast ones, which use both.
+//   - In memory, a slow heartbeat goes over gossip alone. If it is lost, the receivers ask for fast ones, which use
+//     both transports.
 //   - An acknowledgement goes over gossip alone, unless the peer's batches also arrive another way; see ackRoutes.
 type standby struct {
 	acks ackRoutes

@@ -51,7 +51,7 @@ type Status struct {
 	InForce [rescind.ScopeIss + 1]uint64
 	Filter  FilterStats // memory use and Bloom filter statistics
 
-	Comparisons CompareStats // this node's periodic comparisons of its set with a peer's
+	Comparisons CompareStats // this node's anti-entropy rounds, which compare its set with a peer's
 
 	Transports []TransportStatus
 	Counters   Counters

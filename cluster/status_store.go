@@ -47,16 +47,16 @@ func (s *Status) addReplicas(replicas []gossip.Member) {
 		return
 	}
 
-	heard := make(map[string]int, len(s.Members))
+	listed := make(map[string]int, len(s.Members))
 	for i, m := range s.Members {
-		heard[m.Origin] = i
+		listed[m.Origin] = i
 	}
 	for _, r := range replicas {
 		member := Member{
 			Name: r.Name, Origin: r.Origin.String(), Epoch: s.Epoch, State: MemberAlive,
 			Staleness: r.Staleness, Known: true, ClockSkew: r.Skew,
 		}
-		if i, isHeard := heard[member.Origin]; !isHeard {
+		if i, isListed := listed[member.Origin]; !isListed {
 			s.Members = append(s.Members, member)
 		} else if s.Members[i].State == MemberUnreachable {
 			s.Members[i] = member

@@ -112,14 +112,14 @@ func readGolden(t *testing.T, dir string) {
 	if _, err := restored.Restore(t.Context(), bytes.NewReader(must(os.ReadFile(dir+"/backup")))); err != nil {
 		t.Fatal(err)
 	}
-	for from, n := range map[string]*Node{"backup": restored, "folder": goldenRig(t, dir, 2, later).nodes[0]} {
+	for from, n := range map[string]*Node{"backup": restored, "data directory": goldenRig(t, dir, 2, later).nodes[0]} {
 		for scope, token := range goldenTokens {
 			if token.IssuedAt = rescind.MillisOf(goldenDay); n.Check(token) != rescind.Revoked {
 				t.Errorf("from the %s, the revocation of scope %v is missing", from, scope)
 			}
 		}
 		unrevoked := rescind.Token{Issuer: iss, Subject: "bob", IssuedAt: rescind.MillisOf(goldenDay)}
-		if v := n.Check(unrevoked); from == "folder" && v != rescind.Valid {
+		if v := n.Check(unrevoked); from == "data directory" && v != rescind.Valid {
 			t.Errorf("after the upgrade, a token from before is %v", v)
 		}
 		again := rescind.Token{Issuer: iss, Subject: "alice", IssuedAt: rescind.MillisOf(later)}

@@ -101,7 +101,7 @@ func TestReinstatementWaitsForAMemberThatIsCutOff(t *testing.T) {
 			})
 			here, away := r.nodes[0], r.nodes[1]
 			lagBehindAll := (&liftKeeper{state: here.state}).lagBehindAll
-			fixtures.Eventually(t, "every member is heard", func() bool {
+			fixtures.Eventually(t, "every member is reached", func() bool {
 				_, known := lagBehindAll()
 				return known
 			})

@@ -22,8 +22,8 @@ const (
 // usedStorePatience is how long one stage of the search keeps a member with a used store unready.
 const usedStorePatience = time.Minute
 
-// heardWithin is how soon, on a working network, a node's heartbeats arrive after the node has answered a probe.
-const heardWithin = 2 * time.Second
+// heartbeatsWithin is how soon, on a working network, a node's heartbeats arrive after the node has answered a probe.
+const heartbeatsWithin = 2 * time.Second
 
 // seedSearch decides from successive surveys whether a starting member must keep waiting, because a replica in memory
 // may be running behind a seed that the member has not reached.
@@ -39,9 +39,9 @@ type seedSearch struct {
 	at    time.Duration // The time of the last survey, or 0.
 	spent [searchStages]time.Duration
 
-	// unheard is a node that has answered probes, but whose heartbeats have never arrived, or 0. If that node stops, its
+	// unreached is a node that has answered probes, but whose heartbeats have never arrived, or 0. If that node stops, its
 	// list may be lost, and a new store would accept the tokens that were logged out there.
-	unheard gossip.Origin
+	unreached gossip.Origin
 }
 
 // observe takes the next survey. reached lists this member and its live peers. obstacle describes what may hide a
@@ -53,17 +53,17 @@ func (s *seedSearch) observe(
 		s.spent[s.stage] += now - s.at
 	}
 	s.stage, s.at = stageOf(survey, reached), now
-	if slices.Contains(reached, s.unheard) {
-		s.unheard = 0
+	if slices.Contains(reached, s.unreached) {
+		s.unreached = 0
 	}
-	if s.unheard == 0 && s.spent[nodeAnswers] >= heardWithin {
-		s.unheard = unheardNode(survey, reached)
+	if s.unreached == 0 && s.spent[nodeAnswers] >= heartbeatsWithin {
+		s.unreached = unreachedNode(survey, reached)
 	}
 	obstacle = survey.FailingSeed(reached, s.spent[s.stage], s.joinTimeout)
 	if survey.NATSError != nil {
 		obstacle = survey.NATSError.Error()
 	}
-	if obstacle == "" && (s.stage == nodeAnswers || s.isNew && s.unheard != 0) {
+	if obstacle == "" && (s.stage == nodeAnswers || s.isNew && s.unreached != 0) {
 		obstacle = "a node has answered probes, but none of its heartbeats has arrived at this node's advertised address"
 	}
 	return obstacle, obstacle != "" && s.spent[s.stage] >= s.limit(survey)
@@ -72,7 +72,7 @@ func (s *seedSearch) observe(
 // expectsHeartbeat reports whether a node has only just answered a probe. That is part of a normal start, so it is too
 // early to report an obstacle.
 func (s *seedSearch) expectsHeartbeat() bool {
-	return s.stage == nodeAnswers && s.spent[nodeAnswers] < heardWithin
+	return s.stage == nodeAnswers && s.spent[nodeAnswers] < heartbeatsWithin
 }
 
 // limit returns how long the current stage may keep the member unready. A member with a new store waits without limit.
@@ -88,8 +88,8 @@ func (s *seedSearch) limit(survey *gossip.Survey) time.Duration {
 	return usedStorePatience
 }
 
-// unheardNode returns a node that has answered the survey but is not reached, or 0.
-func unheardNode(survey *gossip.Survey, reached []gossip.Origin) gossip.Origin {
+// unreachedNode returns a node that has answered the survey but is not reached, or 0.
+func unreachedNode(survey *gossip.Survey, reached []gossip.Origin) gossip.Origin {
 	for _, seen := range survey.Sightings {
 		if seen.Origin != 0 && !slices.Contains(reached, seen.Origin) {
 			return seen.Origin
@@ -104,7 +104,7 @@ func stageOf(survey *gossip.Survey, reached []gossip.Origin) searchStage {
 		fails, resolves = fails || seed.Error != nil, resolves || len(seed.Addresses) > 0
 	}
 	switch {
-	case unheardNode(survey, reached) != 0:
+	case unreachedNode(survey, reached) != 0:
 		return nodeAnswers
 	case fails:
 		return lookupFails

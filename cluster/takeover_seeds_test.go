@@ -96,14 +96,14 @@ func TestHowLongASeedKeepsAMemberUnready(t *testing.T) {
 // A rollout without a health check stops the old replicas, although they could never send to the new member.
 func TestANewStoreRemembersANodeThatItNeverHeard(t *testing.T) {
 	for name, tc := range map[string]struct {
-		isNew, isHeard bool
-		seconds        int
-		waits          bool
+		isNew, isReached bool
+		seconds          int
+		waits            bool
 	}{
-		"never heard":       {isNew: true, seconds: 5, waits: true},
-		"heard in the end":  {isNew: true, seconds: 5, isHeard: true},
-		"seen for a moment": {isNew: true, seconds: 1},
-		"a used store":      {seconds: 5},
+		"never reached":      {isNew: true, seconds: 5, waits: true},
+		"reached in the end": {isNew: true, seconds: 5, isReached: true},
+		"seen for a moment":  {isNew: true, seconds: 1},
+		"a used store":       {seconds: 5},
 	} {
 		search, now := seedSearch{isNew: tc.isNew}, time.Duration(0)
 		observe := func(sign string, reached ...gossip.Origin) string {
@@ -115,7 +115,7 @@ func TestANewStoreRemembersANodeThatItNeverHeard(t *testing.T) {
 		for range tc.seconds {
 			observe(answers, 1)
 		}
-		if tc.isHeard {
+		if tc.isReached {
 			observe(answers, 1, 2)
 		}
 		if obstacle := observe("refuses", 1); (obstacle != "") != tc.waits {
@@ -185,7 +185,7 @@ func TestSearchExpectsAHeartbeatOnlyJustAfterAnAnswer(t *testing.T) {
 		after time.Duration
 		sign  string
 		want  bool
-	}{{time.Second, "times out", false}, {time.Minute, answers, true}, {heardWithin, answers, false}} {
+	}{{time.Second, "times out", false}, {time.Minute, answers, true}, {heartbeatsWithin, answers, false}} {
 		survey := surveyOf(t, step.sign)
 		now += step.after
 		if search.observe(now, &survey, nil); search.expectsHeartbeat() != step.want {

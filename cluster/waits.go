@@ -146,7 +146,7 @@ func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
 		return err
 	}
 
-	// The followers' leases run out together with the replicas' leases, so their wait begins now.
+	// The followers' leases expire together with the replicas' leases, so their wait begins now.
 	var followersHaveIt <-chan struct{}
 	if waiter.awaits.has(ownFollowers) {
 		followersHaveIt = w.followers.enforced()

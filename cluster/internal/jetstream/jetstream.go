@@ -147,5 +147,5 @@ var outageReasons = [...]store.ReasonKind{
 	durable.OutageAway:          store.ReasonStoreAway,
 	durable.OutageFull:          store.ReasonStoreFull,
 	durable.OutageLost:          store.ReasonStoreLost,
-	durable.OutageMisconfigured: store.ReasonStoreUnfit,
+	durable.OutageMisconfigured: store.ReasonStoreMisconfigured,
 }

@@ -35,7 +35,7 @@ type surveyRequest struct {
 	server           survey.NATSServer // See gossip.Decisions.WantedServer.
 }
 
-// Step tells the core that a survey has ended, so that it greets the replicas that the survey may have found.
+// Step notifies the core that a survey has ended, so that it greets the replicas that the survey may have found.
 func (m *replicas) Step(core *gossip.Core) { core.Connected() }
 
 // exchange gives the core the latest result, and requests the next survey if the core wants one. Only the loop calls

@@ -75,7 +75,7 @@ const (
 	NotReady Verdict = iota
 	Ready
 
-	// AfterCatchingUp leaves the decision to the member's own rule: the node needs a peer's list, or the proof that it
+	// AfterCatchingUp leaves the decision to the member's own rule: the node needs a peer's list, or evidence that it
 	// is the first node, or to have read Store.Shared for long enough. Once that rule is met, any Reasons keep the node
 	// unready.
 	AfterCatchingUp
