@@ -11,8 +11,8 @@ const (
 	// announcedPerGeneration is the capacity of each of the two maps in AnnouncedLogouts.
 	announcedPerGeneration = 1 << 14
 
-	// announceWithin is how long after its cutoff the logout of a subject is still announced. A receiver may ignore
-	// the event's time, and would then let an old token end later logins.
+	// announceWithin is the greatest age of a cutoff for which the logout of a subject is announced. A receiver may
+	// ignore the event's time and end all of the user's sessions. The holder of an old token could then end later logins.
 	announceWithin = time.Hour
 )
 

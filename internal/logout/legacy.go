@@ -5,9 +5,11 @@ import (
 	"rescind/internal/protocol/recordfmt"
 )
 
-// earlierCopy returns the key of the copy of a user's suspension, if there is one. Up to release 0.14, a script without
-// a name stored each suspension under the application's name and under the default name. Both end within one call's
-// time of each other.
+// earlierCopy finds a duplicate of the user's suspension, which must be lifted or replaced together with it.
+//
+// Up to release 0.14, a script without an issuer name stored each suspension twice: under the application's name, and
+// under the default name. A suspension under the default name counts as such a duplicate if the two end at nearly the
+// same time. Otherwise it may belong to another application.
 func (s *Service) earlierCopy(user rescind.Key) (_ rescind.Key, hasCopy bool) {
 	copied := user
 	copied.Issuer = recordfmt.GuardIssuer

@@ -16,10 +16,10 @@ func TestErrorDespiteUnread(t *testing.T) {
 		"another 401":       {ended: token.ErrExpired, ifEmpty: empty, ifMalformed: malformed},
 		"any other error":   {ended: rescind.ErrFull, ifEmpty: rescind.ErrFull, ifMalformed: rescind.ErrFull},
 	} {
-		if got := errorDespiteUnread(c.ended, empty); got != c.ifEmpty {
+		if got := combineErrors(c.ended, empty); got != c.ifEmpty {
 			t.Errorf("%s, with empty places: %v, want %v", name, got, c.ifEmpty)
 		}
-		if got := errorDespiteUnread(c.ended, malformed); got != c.ifMalformed {
+		if got := combineErrors(c.ended, malformed); got != c.ifMalformed {
 			t.Errorf("%s, with a malformed place: %v, want %v", name, got, c.ifMalformed)
 		}
 	}

@@ -41,8 +41,12 @@ func (s *Service) RevokeMessage(ctx context.Context, m Message, from Sender) (Ou
 			wait.Timeout = afterFailureWait
 		}
 		nextOut, nextErr := s.store(ctx, *next, from, wait)
-		// Prefer a node's fault, which the sender retries. A confirmed record must not hide an unconfirmed one.
-		if err == nil && (nextErr != nil || out.Confirmed) || nextErr != nil && isInvalid(err) {
+
+		// Answer with the worst result: a node's fault, which the sender retries, then an invalid request, and then an
+		// unconfirmed record.
+		replacesSuccess := err == nil && (nextErr != nil || out.Confirmed)
+		replacesInvalid := isInvalid(err) && nextErr != nil
+		if replacesSuccess || replacesInvalid {
 			out, err = nextOut, nextErr
 		}
 	}

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// One user's quota is the list's free capacity divided by userShare. Each replica counts for itself, but the quota
-	// shrinks as the list grows, so a user cannot fill the list through many replicas either.
+	// One user's quota is the list's free capacity divided by userShare. Each replica counts on its own. A user still
+	// cannot fill the list by spreading logouts over many replicas, because every replica's quota shrinks as the list
+	// grows.
 	userShare = 32
 
 	// maxQuotaUsers bounds the users that a Quota tracks. At that number, it forgets the half with the fewest records.
@@ -76,8 +77,8 @@ func (s *Service) Charge(user string, main rescind.Revocation, before ...rescind
 	return nil
 }
 
-// ChargeAnonymous counts a record that no known user has caused towards q, which all such records share. The record
-// must have an expiry. If q is spent, ChargeAnonymous returns an error with the status 503.
+// ChargeAnonymous is Charge for a record whose user is unknown. All such records share the quota q. The record must
+// have an expiry. If the quota is exhausted, ChargeAnonymous returns an error with the status 503.
 func (s *Service) ChargeAnonymous(q *Quota, r rescind.Revocation) error {
 	limit := min(s.Node.FreeCapacity()/userShare, maxAnonymous)
 	until := rescind.MillisOf(r.ExpiresAt.Add(rescind.RetentionMargin))
@@ -99,7 +100,7 @@ func (q *Quota) take(user string, records, limit int, until, now rescind.Millis)
 	if q.users[key].live(now) > limit {
 		return false
 	}
-	// Rounding up by at most a quarter of the remaining time keeps the user's map small.
+	// Round the expiry up, by at most a quarter of the remaining time. Many records then share one key of the user's map.
 	step := rescind.Millis(1) << bits.Len64(uint64(max(until-now, 0)/8)) // #nosec G115 -- not negative
 	q.users[key][until|(step-1)] += records
 	return true

@@ -25,7 +25,7 @@ var refreshTokenNames = []string{"refresh_token", "refreshToken", "refresh"}
 // ErrBodyTooLarge is the error of RefreshTokenOf for a body of more than defaults.MaxBody bytes.
 var ErrBodyTooLarge = errors.New("the body is too large")
 
-// refreshTokenOf is RefreshTokenOf with the errors of a logout.
+// refreshTokenOf is RefreshTokenOf, but turns an unusable body into a 400 that says that the token was not revoked.
 func refreshTokenOf(r *http.Request) (string, error) {
 	raw, err := RefreshTokenOf(r)
 	if err != nil && !errors.Is(err, problem.ErrNoToken) {
@@ -54,7 +54,9 @@ func RefreshTokenOf(r *http.Request) (string, error) {
 	switch len(found) {
 	case 0:
 		rest := body.String() + r.PostForm.Encode()
-		if strings.Contains(rest, ".eyJ") || rest == "" && r.ContentLength != 0 { // A JWT's claims begin with eyJ.
+		hasOtherJWT := strings.Contains(rest, ".eyJ") // A JWT's claims begin with eyJ.
+		wasConsumed := rest == "" && r.ContentLength != 0
+		if hasOtherJWT || wasConsumed {
 			return "", problem.Refuse(problem.ErrNoToken, "request",
 				"the body has no refresh_token, or a middleware has consumed the body")
 		}

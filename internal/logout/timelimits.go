@@ -6,8 +6,8 @@ import (
 	"rescind"
 )
 
-// These are all of a logout's own time limits, in the order in which a logout meets them. Within step 2, the node sets
-// its own; see cluster/waits.go.
+// These are all of a logout's own time limits, in the order in which a logout meets them. During step 2, the node
+// applies further limits of its own; see cluster/waits.go.
 //
 //	step                       limit              applies to
 //	1. after a freeze          hangUpWait         a request over HTTP
@@ -48,14 +48,16 @@ const (
 	// attempted, since many providers never retry.
 	afterFailureWait = time.Millisecond
 
-	// restOfSecond is the longest wait after a cutoff that is not ahead. A cutoff is rounded up to a millisecond.
+	// restOfSecond is the longest time from a cutoff of now to the next full second. It has an extra millisecond, because
+	// a cutoff is rounded up.
 	restOfSecond = time.Second + time.Millisecond
 
 	// maxSlowClockWait limits the wait for a clock that is behind, so that one wrong clock does not stall all logouts.
 	maxSlowClockWait = time.Second
 
-	// maxLoginWait is how far ahead the second after a logout's cutoff can begin. A later cutoff belongs to another
-	// decision, such as a newer suspension, and waiting would not let the user log in.
+	// maxLoginWait is the longest wait for a user's next login. It allows for a cutoff that lies ahead because clocks
+	// differ. A cutoff further ahead comes from something else, such as a newer suspension, and waiting would not let the
+	// user log in.
 	maxLoginWait = rescind.MaxClockSkew + 2*time.Second
 
 	// answerWithin is the time that a handler keeps for writing its answer before the request's deadline.

@@ -91,7 +91,19 @@ func (w *Warnings) note(key rescind.Key, hasReceipt bool, now time.Time) []strin
 	return all
 }
 
-// faults returns the warnings that point to something wrong.
+// add appends to noted each warning in ofNode that noted lacks, and counts the appended warnings.
+func (w *Warnings) add(noted, ofNode []string) []string {
+	for _, warning := range ofNode {
+		if !slices.Contains(noted, warning) {
+			noted = append(noted, warning)
+			w.count.Add(1)
+		}
+	}
+	return noted
+}
+
+// faults returns the warnings that point to something wrong. It leaves out the one that only says that this node has
+// seen no token yet.
 func faults(warnings []string) []string {
 	return slices.DeleteFunc(slices.Clone(warnings), func(w string) bool { return w == problem.NoTokenSeen })
 }

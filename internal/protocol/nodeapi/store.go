@@ -26,6 +26,13 @@ func Store(
 	ctx context.Context, n Revoker, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
 	failure := StoreBefore(ctx, n, before)
+	return StoreMain(ctx, n, ack, main, failure)
+}
+
+// StoreMain is the second step of [Store]. failure is the result of the first step, [StoreBefore].
+func StoreMain(
+	ctx context.Context, n Revoker, ack rescind.Ack, main rescind.Revocation, failure error,
+) (rescind.Receipt, error) {
 	if _, invalid := errors.AsType[*rescind.InvalidError](failure); invalid {
 		return rescind.Receipt{}, failure
 	}
