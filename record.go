@@ -80,8 +80,8 @@ func (r Record) Replaces(s Record) bool {
 		s.ExpiresAt <= r.ExpiresAt
 }
 
-// Lapsed reports whether r expired more than [RetentionMargin] before now, and so may be deleted.
-func (r Record) Lapsed(now Millis) bool {
+// IsPastRetention reports whether r expired more than [RetentionMargin] before now, and so may be deleted.
+func (r Record) IsPastRetention(now Millis) bool {
 	return r.ExpiresAt < now.Add(-RetentionMargin)
 }
 

@@ -130,7 +130,7 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 			switch {
 			case n.replica.IsCreation(rec):
 				creation = recordfmt.CreationOf(rec)
-			case rec.Lapsed(now):
+			case rec.IsPastRetention(now):
 				expired++
 			default:
 				live, last = append(live, rec), rec

@@ -102,7 +102,7 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 			"lies more than the members' maximum token lifetime of %v ahead; set the same one on members and followers",
 			retention,
 		)}
-	case r.Lapsed(rescind.MillisOf(now)):
+	case r.IsPastRetention(rescind.MillisOf(now)):
 		return &rescind.InvalidError{
 			Field:   "expires_at",
 			Problem: "is in the past; an expired token needs no revocation",

@@ -26,9 +26,9 @@ func (n *Node) State(ctx context.Context, facts []filing.Fact) error {
 	w := n.writer
 	ctx = rescind.AsAdministrator(ctx)
 	for _, fact := range facts {
-		d := n.set.Digest(recordfmt.StatementKey(fact.Name, fact.Field))
+		d := n.set.Digest(recordfmt.FactKey(fact.Name, fact.Field))
 		held, _ := n.set.Lookup(d)
-		record, _, err := w.records.addForIssuer(ctx, recordfmt.StatementRecord(d, held, fact.Value), submission{})
+		record, _, err := w.records.addForIssuer(ctx, recordfmt.FactRecord(d, held, fact.Value), submission{})
 		if err == nil {
 			err = w.propose(ctx, record, w.newWaiter(time.Now(), w.requirementsOf(localWrite, rescind.AckDefault)))
 		}
@@ -97,7 +97,7 @@ func withoutFormerNames(l filing.List, byName map[string]string) map[string]stri
 	names := slices.Collect(maps.Keys(byName))
 	maps.DeleteFunc(byName, func(name, _ string) bool {
 		return l.IsRenamed(name) && slices.ContainsFunc(names, func(present string) bool {
-			return l.FilesUnder(name, present) && !l.IsRenamed(present)
+			return l.StoresUnder(name, present) && !l.IsRenamed(present)
 		})
 	})
 	return byName

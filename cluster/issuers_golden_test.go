@@ -58,7 +58,7 @@ func readGoldenStatement(t *testing.T, dir string) {
 		if due := filing.Due(l, []filing.Entry{goldenEntry}); len(due) > 0 {
 			t.Errorf("the statement from the %s lacks the facts %v", from, due)
 		}
-		if l.Version() == 0 || !l.FilesUnder("former", "shop") || !l.IsRetired("retired") {
+		if l.Version() == 0 || !l.StoresUnder("former", "shop") || !l.IsRetired("retired") {
 			t.Errorf("the statement from the %s has lost its version, a former name or a retired one", from)
 		}
 	}

@@ -183,7 +183,7 @@ func (s *recordSet) mergeRepairs(records []rescind.Record, feed *followerFeed) {
 	s.noteReceived(records)
 	now, trusted := s.state.expiryTime()
 	for _, r := range records {
-		if trusted && r.Lapsed(now) {
+		if trusted && r.IsPastRetention(now) {
 			continue
 		}
 		if _, changed := s.merge(r); changed {

@@ -8,8 +8,9 @@ import (
 	"unsafe"
 )
 
-// batch holds blocks that wait to be encrypted. The processor cannot load a block until the two halves that Go has
-// stored have reached its cache. A batch waits for that once, and not once for each block.
+// batch queues blocks, so that several are encrypted in a row. Go writes a block as two 8-byte halves, and AES loads
+// all 16 bytes at once. The processor stalls on such a load until both writes have reached its cache. With a batch,
+// that stall happens once and not for each block.
 type batch struct {
 	isTaken atomic.Bool // whoever sets it owns the other fields
 

@@ -28,8 +28,8 @@ func (t *table) decision(d rescind.Digest) recordfmt.Decision {
 	return recordfmt.DecisionOf(rescind.Record{Digest: d, IssuedBefore: issuedBefore})
 }
 
-// InEffect is like Lookup. For a subject, the returned record also covers the tokens that the subject's suspension or
-// reinstatement refuses. That record is computed, so the caller must not store or replicate it.
+// InEffect is like Lookup, but for a subject it merges in the subject's suspension or reinstatement, so that the result
+// covers every token that is refused. That record is computed, so the caller must not store or replicate it.
 func (s *Set) InEffect(d rescind.Digest) (rescind.Record, bool) {
 	held, found := s.Lookup(d)
 	if d.Scope() != rescind.ScopeSub {
@@ -56,7 +56,8 @@ func (s *Set) Suspensions(now rescind.Millis) (n int) {
 	return n
 }
 
-// isSuspendedUser leaves out the suspensions under the name of Rescind's own records, which stand for no user.
+// isSuspendedUser reports whether subject is suspended at now. It ignores the suspensions under Rescind's own issuer
+// name, whose subjects are not users.
 func (s *Set) isSuspendedUser(subject rescind.Digest, now rescind.Millis) bool {
 	return subject.Issuer() != s.creation.Issuer() && s.Decision(subject).SuspendsAt(now)
 }
@@ -83,8 +84,10 @@ func (s *Set) anySuspendedIn(shard int, now rescind.Millis) bool {
 	return false
 }
 
-// LastingLift returns the reinstatement that a member must store, so that the subject stays reinstated when its
-// provisional record expires. ok is false if none is needed. See recordfmt.LastingLift.
+// LastingLift returns a reinstatement that a member must store for the subject. ok is false if none is needed.
+//
+// A node that reinstates a subject without knowing of a suspension stores only a short-lived, provisional record. If
+// the suspension arrives later, a lasting record must replace that one, or the suspension would return when it expires.
 func (s *Set) LastingLift(subject rescind.Digest) (lift recordfmt.Decision, ok bool) {
 	v := s.views[subject.Hi>>shardShift].Load()
 	main, liftUnknown := recordfmt.DecisionDigests(subject)

@@ -10,8 +10,8 @@ func (s *Set) hashOwn(k *knownIssuer, t *rescind.Token, own *ownHashes) {
 	s.prf.Get().hash(&k.start, []string{t.ID, t.Session, t.Subject}, own[:])
 }
 
-// Hashes spares a token that is checked often the hashing of its jti, sid and sub. It holds no verdict and never
-// changes, so each check still looks the hashes up.
+// Hashes caches the hashes of a token's jti, sid and sub, so that repeated checks of that token need not compute them.
+// It never changes. It caches no verdict, so each check still looks the hashes up.
 type Hashes struct {
 	// own depends on all of these.
 	set                          *Set

@@ -26,8 +26,8 @@ func (s *Set) SumRange(g recordfmt.Range) (total recordfmt.Sum) {
 // records. If g has at least two records, Split returns at least two parts and no part has all records. Otherwise
 // it may return one part.
 //
-// Split reads the same data as SumRange. If all records of g are in one shard, it also copies them. That takes 32
-// bytes for each record, for at most 1/256 of the set if digests are random.
+// Split reads the same data as SumRange. If all records of g are in one bucket of one shard, it also copies them. That
+// takes 32 bytes for each record, for at most 1/256 of the set if digests are random.
 func (s *Set) Split(g recordfmt.Range, n int) []recordfmt.Part {
 	buckets := sums{}
 	for shard := range uint64(numShards) {
@@ -145,7 +145,7 @@ func (s *Set) RecordsIn(g recordfmt.Range, limit int) (records []rescind.Record,
 	for shard := range uint64(numShards) {
 		records = s.recordsOfShard(shard, g, records)
 		if len(records) > limit {
-			return nil, false // some came since
+			return nil, false // Records have arrived since SumRange.
 		}
 	}
 	slices.SortFunc(records, byPlace)
@@ -196,6 +196,8 @@ func (s sums) within(g recordfmt.Range) iter.Seq2[recordfmt.Bucket, recordfmt.Su
 		if !g.From.Less(g.To) {
 			return
 		}
+
+		// Walk the map or the range, whichever is shorter.
 		if uint64(g.To.Bucket)-uint64(g.From.Bucket) >= uint64(len(s)) {
 			for b, sum := range s {
 				if g.From.Bucket <= b && b <= g.To.Bucket && !yield(b, sum) {
@@ -255,13 +257,14 @@ func (t *table) within(shard uint64, g recordfmt.Range) iter.Seq[rescind.Record]
 		first, last := 0, len(t.keys)
 		oneBucket := g == only(g, g.From.Bucket)
 		if oneBucket && g.From.Digest.Hi>>shardShift == shard {
-			first = t.home(g.From.Digest.Hi) // a record lies at home or behind
+			first = t.home(g.From.Digest.Hi) // A record is in its home slot or a later one.
 		}
 		if oneBucket && g.From.Bucket == g.To.Bucket && g.To.Digest.Hi>>shardShift == shard {
 			last = t.home(g.To.Digest.Hi)
 		}
+
+		// Probing may have moved a record beyond last, but not past an empty slot.
 		for i := first; i < len(t.keys) && (i <= last || t.keys[i].low != 0); i++ {
-			// records that were displaced beyond last follow without a gap
 			if t.keys[i].low == 0 {
 				continue
 			}

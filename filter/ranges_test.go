@@ -73,7 +73,7 @@ func TestRangesModel(t *testing.T) {
 					s.Sweep(turn, now)
 				}
 				for d, r := range model {
-					if r.Lapsed(now) {
+					if r.IsPastRetention(now) {
 						delete(model, d)
 					}
 				}

@@ -7,13 +7,13 @@ import "rescind"
 // them.
 const reservedScopes = 1<<rescind.ScopeKID | 1<<rescind.ScopeIss | 1<<rescind.ScopeClientID
 
-// claim identifies the source of a record, which determines the limit that applies to it.
-type claim uint8
+// source says where a record comes from, which determines the limit that applies to it.
+type source uint8
 
 const (
-	replicated    claim = iota // accepted by another node; never rejected
-	ordinary                   // a record that any token holder can cause
-	administrator              // may use the administrators' reserve
+	replicated    source = iota // accepted by another node; never rejected
+	ordinary                    // a record that any token holder can cause
+	administrator               // may use the administrators' reserve
 )
 
 // reserve returns how many records administrators may add beyond the limit. It is also how many records of
@@ -21,7 +21,7 @@ const (
 func reserve(limit int) int { return max(1024, limit/64) }
 
 // takes reports whether a record of scope may be added. The caller holds mu.
-func (c *recordCounts) takes(scope rescind.Scope, by claim) bool {
+func (c *recordCounts) takes(scope rescind.Scope, by source) bool {
 	if by == replicated {
 		return true
 	}
@@ -36,8 +36,8 @@ func (c *recordCounts) takes(scope rescind.Scope, by claim) bool {
 		c.held[rescind.ScopeKID]+c.held[rescind.ScopeIss]+c.held[rescind.ScopeClientID] < reserve(c.max) {
 		return true
 	}
-	// If memory is the limit, the reserve counts from the number of records at which the limit was reached, because
-	// tables and filters grow in steps.
+	// The administrators' reserve begins at the limit on records. If memory is the limit, it begins at the number of
+	// records at which that limit was reached, because tables and filters grow in steps.
 	if c.fullAt == 0 || total < c.fullAt {
 		c.fullAt = total
 	}
@@ -51,13 +51,17 @@ func (c *recordCounts) takes(scope rescind.Scope, by claim) bool {
 // auxiliaryPerFree is how many auxiliary records a set may hold for each record that it still has capacity for.
 const auxiliaryPerFree = 9
 
-// TakesAuxiliary reports whether the set has capacity for another auxiliary record, after the pending ones that the
-// caller is about to add. Auxiliary records log nobody out, and a client can cause any number of them: they are the
-// uses of one-time tokens, proofs and assertions, and provisional reinstatements. Together they may occupy nine tenths
-// of the capacity that the other records leave, so that they do not fill the set.
+// TakesAuxiliary reports whether the set has capacity for one more auxiliary record. pending is the number of such
+// records that the caller is about to add first.
+//
+// Auxiliary records log nobody out, and a client can cause any number of them. They mark one-time tokens, DPoP proofs
+// and assertions as consumed, or are provisional reinstatements. Together they may occupy nine tenths of the capacity
+// that the other records leave, so that they cannot fill the set.
 func (s *Set) TakesAuxiliary(pending int) bool {
 	held := s.Len() + pending
 	allowed := auxiliaryPerFree * min(s.counts.free()-pending, held+1) // min prevents an overflow
+
+	// Counting the auxiliary records locks every shard, so first try the total as an upper bound.
 	if held < allowed {
 		return true
 	}

@@ -16,8 +16,8 @@ func (r Revocations) Total() (total int) {
 	return total
 }
 
-// Revocations counts what is revoked at now, whereas [Set.Len] counts records. It leaves out the records whose role is
-// not recordfmt.Deed. A subject counts once if it is logged out, suspended or both.
+// Revocations counts what is revoked at now, whereas [Set.Len] counts records. It counts only the records that stand
+// for a logout or a ban (recordfmt.Deed). A subject counts once if it is logged out, suspended or both.
 //
 // The set sees only a record's digest, scope and times, so it miscounts these actions:
 //
@@ -77,8 +77,9 @@ type deeds struct {
 
 	revocations Revocations // leaves out the decisions
 
-	// bans is the number of suspended subjects that revocations lacks, because the logout that came with the suspension
-	// has expired. That number holds up to the time bansUntil, which is 0 if a record may have changed it.
+	// bans is the number of suspended subjects that revocations does not include, because the logout that was stored with
+	// the suspension has expired. The number is valid until bansUntil, when the first of those suspensions ends. A record
+	// that may change the number sets bansUntil to 0, which forces a recount.
 	bans      int
 	bansUntil rescind.Millis
 }

@@ -1,6 +1,7 @@
 package filter
 
-// This file tells what people did from the other records; see recordfmt.Role. No check reaches this code.
+// This file distinguishes the records that stand for a logout or a ban from those that Rescind stores for its own
+// purposes; see recordfmt.Role. Roles matter only for counts, events and the feed. No check reaches this code.
 
 import (
 	"sync"
@@ -10,7 +11,7 @@ import (
 	"rescind/internal/protocol/recordfmt"
 )
 
-// roles knows the issuer names that determine the role of their records. The zero value knows none.
+// roles maps the issuer bits of special issuer names to the role of their records. The zero value is empty.
 type roles struct {
 	mu       sync.RWMutex // guards byIssuer
 	byIssuer map[uint32]recordfmt.Role
@@ -30,8 +31,8 @@ func (x *roles) of(r rescind.Record) recordfmt.Role {
 	return max(x.byIssuer[named.Issuer()], recordfmt.RoleOf(r))
 }
 
-// assign reports whether it has changed the role of the issuer with these bits. Two names may have the same bits by
-// chance. The more visible role then wins, so that readers of the feed miss no revocation.
+// assign gives a role to the issuer with these bits, and reports whether that has changed its role. Two names may have
+// the same bits by chance. The more visible role then wins, so that readers of the feed miss no revocation.
 func (x *roles) assign(issuer uint32, role recordfmt.Role) (isChanged bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -52,7 +53,10 @@ func (x *roles) assign(issuer uint32, role recordfmt.Role) (isChanged bool) {
 func (s *Set) AssignRole(issuer string, role recordfmt.Role) {
 	bits := s.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: issuer}).Issuer()
 	isChanged := s.roles.assign(bits, role)
-	if isChanged && s.MayHold(issuer)() { // MayHold comes second, so a record that it misses finds the new role.
+
+	// The counts are outdated only if the set has records of the issuer. A record that arrives after MayHold has answered
+	// is counted with the new role, because that role is already assigned.
+	if isChanged && s.MayHold(issuer)() {
 		s.roles.version.Add(1)
 	}
 }
@@ -62,8 +66,8 @@ func (s *Set) AssignRole(issuer string, role recordfmt.Role) {
 // A suspension and a reinstatement each store a logout of the subject while the subject is suspended. That logout adds
 // nothing to the decision, so only the decision is reported.
 //
-// A reinstatement that has found no suspension changes nothing. If it meets a suspension later, a member stores a
-// recordfmt.Lift for it, and that record is reported.
+// A reinstatement of a subject who is not suspended changes nothing, and is not reported. If a suspension arrives
+// later, a member stores the result of [Set.LastingLift], and that record is reported.
 func (s *Set) IsReported(r rescind.Record) bool {
 	if s.roles.of(r) != recordfmt.Deed || recordfmt.DecisionOf(r).Kind == recordfmt.LiftUnknown {
 		return false
@@ -72,7 +76,8 @@ func (s *Set) IsReported(r rescind.Record) bool {
 	return !endsSubject || !s.Decision(r.Digest).Covers(r.IssuedBefore)
 }
 
-// IsForReaders reports whether a reader of the feed gets r.
+// IsForReaders reports whether r is sent to the readers of the HTTP feed. Of Rescind's own records, they need only the
+// list's start time and the raises of its maximum token lifetime.
 func (s *Set) IsForReaders(r rescind.Record) bool {
 	if s.roles.of(r) != recordfmt.Bookkeeping {
 		return true

@@ -37,8 +37,9 @@ func (s *Set) Scan(from rescind.Digest, limit int) (records []rescind.Record, ne
 	return records, rescind.Digest{}, true
 }
 
-// scanShard returns the records of one shard whose digests have a second half of at least from. It returns all of them
-// if there are at most limit. Otherwise, if a part is allowed, it returns those before upTo.
+// scanShard returns the records of one shard whose Digest.Lo is at least from. If there are at most limit, it returns
+// them all, and complete is true. Otherwise upTo is the value at which the next batch continues: if partly is set,
+// scanShard returns the records below upTo, and if not, it returns none.
 func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (
 	records []rescind.Record, upTo uint64, complete bool,
 ) {
@@ -46,32 +47,36 @@ func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := s.views[shard].Load()
+
+	// Count the records from the cursor on, and find the greatest Digest.Lo. The borrow of a subtraction replaces a
+	// comparison, whose branch would be mispredicted half of the time.
 	rest, last := 0, uint64(0)
 	for _, keys := range [][]slot{v.narrow.keys, v.wide.keys} {
 		for _, k := range keys {
-			_, before := bits.Sub64(k.low, max(from, 1), 0) // a branch would be mispredicted half of the time
-			rest, last = rest+1-int(before), max(last, k.low)
+			_, isBefore := bits.Sub64(k.low, max(from, 1), 0)
+			rest += 1 - int(isBefore)
+			last = max(last, k.low)
 		}
 	}
 	if rest <= limit {
-		return v.before(shard, from, last, rest, nil), 0, true
+		return v.between(shard, from, last, rest, nil), 0, true
 	}
 	if !partly {
 		return nil, from, false
 	}
-	// Second halves are random, so the first guess is nearly always right. Otherwise this searches for a bound: no
-	// record lies before empty, and too many lie before full.
+	// Choose an upper bound that yields between 1 and limit records. Digests are random, so the first guess nearly always
+	// does. Otherwise search by bisection: no record lies below empty, and too many lie up to full.
 	empty, full := from, last
 	to := from + share(last-from, limit, rest)
 	for {
-		records = v.before(shard, from, to, limit+1, records[:0])
+		records = v.between(shard, from, to, limit+1, records[:0])
 		switch {
 		case len(records) > limit && to > empty:
 			full = to
 		case len(records) == 0 && to < full:
 			empty = to + 1
 		case len(records) > limit: // they all share one second half
-			return v.before(shard, from, to, rest, records[:0]), to + 1, false
+			return v.between(shard, from, to, rest, records[:0]), to + 1, false
 		default:
 			return records, to + 1, false
 		}
@@ -79,8 +84,8 @@ func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (
 	}
 }
 
-// before appends the records whose second halves lie between the two bounds, at most limit of them.
-func (v *view) before(shard, from, to uint64, limit int, records []rescind.Record) []rescind.Record {
+// between appends at most limit records whose Digest.Lo lies in [from, to].
+func (v *view) between(shard, from, to uint64, limit int, records []rescind.Record) []rescind.Record {
 	records, from = slices.Grow(records, limit), max(from, 1) // 0 is an empty slot
 	for _, t := range []*table{&v.narrow, &v.wide} {
 		for i, k := range t.keys {
@@ -92,7 +97,7 @@ func (v *view) before(shard, from, to uint64, limit int, records []rescind.Recor
 	return records
 }
 
-// share returns a little less than limit/of of a width.
+// share returns nine tenths of width*limit/of, without an overflow.
 func share(width uint64, limit, of int) uint64 {
 	hi, lo := bits.Mul64(width, uint64(limit)*9/10)
 	part, _ := bits.Div64(hi, lo, uint64(of))

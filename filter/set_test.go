@@ -93,7 +93,7 @@ func TestModel(t *testing.T) {
 					s.Sweep(turn, now)
 				}
 				for d, r := range model {
-					if r.Lapsed(now) {
+					if r.IsPastRetention(now) {
 						delete(model, d)
 					}
 				}

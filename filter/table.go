@@ -23,19 +23,25 @@ import (
 type table struct {
 	keys []slot
 
-	soon []uint32 // narrow: the lower bits of the expiry, in ms since narrowFrom
+	// Only a narrow table has this column. It has the low 32 bits of the expiry, in milliseconds since narrowFrom.
+	expiryLow []uint32
 
-	issuedBefore []uint64 // wide
-	expiresAt    []uint64 // wide
+	// Only a wide table has these columns.
+	issuedBefore []uint64
+	expiresAt    []uint64
 
-	used, limit int
+	used, limit int // the number of records, and its maximum
 	spill       int // slots after the last home slot, so that no search wraps around
 }
 
 // slot holds a digest, if it is not empty.
 type slot struct {
-	low  uint64 // Digest.Lo, which is never 0: it holds the scope; 0 is an empty slot
-	high uint64 // Digest.Hi without its first byte, then, in a narrow table, bits 32 to 39 of the expiry
+	// low is Digest.Lo, or 0 in an empty slot. A digest's Lo is never 0, because it includes the scope.
+	low uint64
+
+	// high is Digest.Hi shifted left by one byte, which drops the shard's number. In a narrow table, the free low byte
+	// has bits 32 to 39 of the expiry.
+	high uint64
 }
 
 const (
@@ -52,7 +58,7 @@ func isNarrow(r rescind.Record) bool {
 
 func newNarrow(n, spill int) table {
 	t := newTable(n, spill)
-	t.soon = make([]uint32, len(t.keys))
+	t.expiryLow = make([]uint32, len(t.keys))
 	return t
 }
 
@@ -99,7 +105,7 @@ func (t *table) find(d rescind.Digest) (int, bool) {
 // covers reports whether the record in slot i covers a token issued at
 // issuedAt.
 func (t *table) covers(i int, issuedAt rescind.Millis) bool {
-	return t.soon != nil || issuedAt <= rescind.Millis(atomic.LoadUint64(&t.issuedBefore[i]))
+	return t.expiryLow != nil || issuedAt <= rescind.Millis(atomic.LoadUint64(&t.issuedBefore[i]))
 }
 
 // insert adds a record that is not in the table yet and suits the table's width. It returns false if the table is at
@@ -127,9 +133,9 @@ func (t *table) store(i int, r rescind.Record) {
 // storeTimes writes r's times into their columns, and returns the value for slot.high.
 func (t *table) storeTimes(i int, r rescind.Record) (high uint64) {
 	high = r.Digest.Hi << shardBits
-	if t.soon != nil {
+	if t.expiryLow != nil {
 		e := uint64(r.ExpiresAt - narrowFrom)
-		t.soon[i], high = uint32(e), high|e>>32
+		t.expiryLow[i], high = uint32(e), high|e>>32
 	} else {
 		t.expiresAt[i] = uint64(r.ExpiresAt)
 		atomic.StoreUint64(&t.issuedBefore[i], uint64(r.IssuedBefore))
@@ -143,10 +149,10 @@ func (t *table) record(shard uint64, i int) rescind.Record {
 		Digest:       rescind.Digest{Hi: shard<<shardShift | t.keys[i].high>>shardBits, Lo: t.keys[i].low},
 		IssuedBefore: rescind.Ever,
 	}
-	if t.soon == nil {
+	if t.expiryLow == nil {
 		r.IssuedBefore, r.ExpiresAt = rescind.Millis(t.issuedBefore[i]), rescind.Millis(t.expiresAt[i])
 	} else {
-		r.ExpiresAt = narrowFrom + rescind.Millis(t.keys[i].high&(1<<shardBits-1)<<32|uint64(t.soon[i]))
+		r.ExpiresAt = narrowFrom + rescind.Millis(t.keys[i].high&(1<<shardBits-1)<<32|uint64(t.expiryLow[i]))
 	}
 	return r
 }
@@ -194,8 +200,9 @@ func (t *table) copyTo(to *table) bool {
 		if j == len(to.keys)-1 {
 			return false
 		}
-		if to.keys[j] = k; t.soon != nil {
-			to.soon[j] = t.soon[i]
+		to.keys[j] = k
+		if t.expiryLow != nil {
+			to.expiryLow[j] = t.expiryLow[i]
 		} else {
 			to.issuedBefore[j], to.expiresAt[j] = t.issuedBefore[i], t.expiresAt[i]
 		}
@@ -206,5 +213,5 @@ func (t *table) copyTo(to *table) bool {
 
 // bytes returns the memory of the table.
 func (t *table) bytes() int {
-	return 16*len(t.keys) + 4*len(t.soon) + 8*(len(t.issuedBefore)+len(t.expiresAt))
+	return 16*len(t.keys) + 4*len(t.expiryLow) + 8*(len(t.issuedBefore)+len(t.expiresAt))
 }

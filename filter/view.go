@@ -12,8 +12,8 @@ import (
 type view struct{ narrow, wide table }
 
 const (
-	// growth is the ratio between successive capacities of a table. The capacities of shard n are n/256 of a step ahead
-	// of those of shard 0, so shards grow at different times and memory follows the number of records smoothly.
+	// growth is the ratio between successive capacities of a table. Each shard's series of capacities is offset by a
+	// different fraction of one such step. Shards therefore grow at different times, and the set's memory rises smoothly.
 	growth = 1.25
 
 	minCapacity = 8

@@ -10,10 +10,12 @@ import (
 	"rescind/internal/protocol/recordfmt"
 )
 
-// withdrawn holds the records of a set that withdraw an issuer. A set need not hold the records that they replace (see
-// rescind.Record.Replaces), because it refuses the same tokens without them. Sets with the same withdrawals therefore
-// agree on which other records they need, in whatever order the records arrived. If one set drops a replaced record
-// earlier than another, they differ only temporarily. The zero value is ready for use.
+// withdrawn indexes a set's withdrawals. A withdrawal is a record that revokes all tokens of an issuer, whenever they
+// were issued. It makes that issuer's other records needless, unless they expire later (see rescind.Record.Replaces),
+// so the set drops them.
+//
+// Sets with the same withdrawals drop the same records, in whatever order the records arrived. If one set drops a
+// record earlier than another, they differ only temporarily. The zero value is ready for use.
 type withdrawn struct {
 	mu       sync.Mutex // held to change byIssuer
 	byIssuer atomic.Pointer[map[uint32]rescind.Record]
@@ -66,7 +68,7 @@ func (s *Set) Withdrawals() []rescind.Record {
 		return nil
 	}
 	return slices.SortedFunc(maps.Values(*all), func(a, b rescind.Record) int {
-		return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b)) // always alike, for runs that replay
+		return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b)) // A fixed order keeps simulations reproducible.
 	})
 }
 

@@ -536,7 +536,7 @@ func (a *antiEntropy) addMissing(records ...rescind.Record) {
 		wall := a.wall.at(a.tickedAt)
 		firstStable := recordfmt.FirstUnswept(wall, CompareSpan)
 		for _, r := range records {
-			if recordfmt.BucketOf(r.ExpiresAt) < firstStable && !r.Lapsed(wall) {
+			if recordfmt.BucketOf(r.ExpiresAt) < firstStable && !r.IsPastRetention(wall) {
 				a.expiringFound++
 			}
 		}

@@ -564,7 +564,7 @@ func TestTwoApplicationsThatDeclareDoNotFightOverTheStatement(t *testing.T) {
 		}
 
 		time.Sleep(5 * time.Minute)
-		if !statement.States("shop") || !statement.States("blog") {
+		if !statement.IsActive("shop") || !statement.IsActive("blog") {
 			l.Error("a running application has lost its name")
 		}
 	})

@@ -131,7 +131,7 @@ func (r *slackRig) passesAfterItsRecord(raw string, scope rescind.Scope, leeway 
 	expect(r.t, fmt.Sprint("after revoking ", scope), err, token.ErrRevoked)
 
 	record := rescind.Record{ExpiresAt: rescind.MillisOf(receipt.ExpiresAt)}
-	for r.now = receipt.ExpiresAt; !record.Lapsed(rescind.MillisOf(r.now.Add(time.Second))); {
+	for r.now = receipt.ExpiresAt; !record.IsPastRetention(rescind.MillisOf(r.now.Add(time.Second))); {
 		r.now = r.now.Add(time.Second)
 	}
 	_, err = r.verifier(r.node(), leeway).Verify(raw)

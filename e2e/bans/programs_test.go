@@ -50,10 +50,10 @@ type program struct {
 	refusal string // This is why the program has not started, or "".
 }
 
-// isShutOut reports whether p has started, but refuses every token because its issuer does not fit the list.
+// isShutOut reports whether p has started, but refuses every token because its issuer does not match the list.
 func (p *program) isShutOut(raw string) bool {
 	isUnavailable := send(p.routes, "GET /v1/check", raw, "").Code == http.StatusServiceUnavailable
-	return isUnavailable && strings.Contains(p.log(), "the issuers do not fit the list")
+	return isUnavailable && strings.Contains(p.log(), "the issuer settings do not match the list")
 }
 
 // logbook is the log of a guard in this process.

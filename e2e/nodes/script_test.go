@@ -112,7 +112,7 @@ func TestScriptsKeepTwoApplicationsApart(t *testing.T) {
 		blog.Close() // As long as its change is declared, it retires the other name again.
 
 		fixtures.Eventually(t, "the running replica has taken its name back", func() bool {
-			return filing.Read(shop.Node().(filing.Holder)).States("shop")
+			return filing.Read(shop.Node().(filing.Holder)).IsActive("shop")
 		})
 		shop = l.openAPI(shopIssuer) // A new replica has all records.
 		l.await(shop, l.mint("shop", "banned"), token.ErrSuspended)

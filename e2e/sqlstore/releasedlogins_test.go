@@ -143,7 +143,7 @@ func TestReleasedKeyAndSettingsServeACommand(t *testing.T) {
 		operatorOf(d.URL()).succeeds(t, "suspend mallory")
 
 		replica := recordedProgram.start(t, d)
-		replica.wantLogged(t, "shares no secret|raises the list|founded an empty list", false)
+		replica.wantLogged(t, "shares no secret|raises the list|an empty list beside", false)
 		a := sessionsOf(t, replica.Guard, sessions.Config{})
 		if _, err := a.Login(t.Context(), "mallory", sessions.Options{}); !errors.Is(err, token.ErrSuspended) {
 			t.Errorf("the login of the suspended user gets %v", err)

@@ -54,7 +54,7 @@ func TestReleasedSettingsSayWhetherTheirWriterStatesNames(t *testing.T) {
 				admin(t, d, string(r.Read(t, "logins/"+string(kind)+".sql")))
 
 				row := onlyRowOfSettings(t, d)
-				if got, want := row.IsUsedWithoutStatement(), !r.HasStatement; got != want {
+				if got, want := row.IsUsedByEarlierRelease(), !r.HasStatement; got != want {
 					t.Errorf("the row %s stands in for a statement: %v, want %v", row.Claims, got, want)
 				}
 			})

@@ -115,7 +115,7 @@ func (o *outbox) due(now follow.Now, limit int) (requests []*request) {
 	o.retries = slices.DeleteFunc(o.retries, func(p *pendingWrite) bool {
 		switch {
 		case p.done || p.requests > 0:
-		case p.record.Lapsed(now.Wall):
+		case p.record.IsPastRetention(now.Wall):
 			o.remove(p)
 		case p.isForbidden: // The entry stays listed, so that it expires.
 			o.nextRetry = min(o.nextRetry, now.Steady+retryMax)

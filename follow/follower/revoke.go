@@ -74,7 +74,7 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 }
 
 // checkMayExceedLogout returns an error if the parent has last stated that it accepts only logouts. The node must know
-// that before it applies a record, because it cannot take one back. A node that is starting waits for the statement.
+// that before it applies a record, because it cannot take one back. A node that is starting waits for that answer.
 func (n *Node) checkMayExceedLogout(ctx context.Context) error {
 	ctx, cancel, _ := bounded(ctx)
 	defer cancel()

@@ -187,7 +187,7 @@ func TestOpenComparesNames(t *testing.T) {
 		"any iss":            {parent: issuer("auth")},
 		"an own alias":       {own: issuer("auth", "app")},
 		"an own user claim":  {own: guard.Config{UserClaim: "uid"}},
-		"another issuer":     {own: issuer("auth"), want: `"auth" is new to this list, which files logouts under "app"`},
+		"another issuer":     {own: issuer("auth"), want: `"auth" is new to this list, which stores logouts under "app"`},
 		"the parent's alias": {parent: issuer("new", "auth"), own: issuer("auth"), want: `under the name "new"`},
 		"any iss, renamed":   {parent: issuer("new", "auth")},
 		"another user claim": {parent: guard.Config{UserClaim: "uid"}, want: `use "uid"`},

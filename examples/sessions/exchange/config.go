@@ -22,14 +22,14 @@ func GuardConfig(db *sql.DB, accessSecret, refreshSecret []byte) guard.Config {
 		AllowMissing:  []string{"sid"}, // The old refresh tokens have no session.
 		Lifetime:      365 * day,       // No session lives longer, however active it is.
 		Issuer: token.TrustedIssuer{
-			AccessLifetime:  2 * time.Hour, // the life of the old access tokens
-			RefreshLifetime: 7 * day,       // the life of the old refresh tokens
+			AccessLifetime:  2 * time.Hour, // the lifetime of the old access tokens
+			RefreshLifetime: 7 * day,       // the lifetime of the old refresh tokens
 		},
 	}
 }
 
 var SessionsConfig = sessions.Config{
-	AccessLifetime: 15 * time.Minute, // the life of the new access tokens
+	AccessLifetime: 15 * time.Minute, // the lifetime of the new access tokens
 	IdleLifetime:   7 * day,          // Each refresh gives another 7 days.
 	MaxPerUser:     3,
 }

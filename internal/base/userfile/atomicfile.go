@@ -63,7 +63,7 @@ func syncDir(dir string) error {
 	}
 	d, err := os.Open(dir)
 	if err != nil {
-		return fmt.Errorf("sync the folder: %w", err)
+		return fmt.Errorf("sync the directory: %w", err)
 	}
 	return errors.Join(d.Sync(), d.Close())
 }

@@ -110,7 +110,7 @@ func TestDifferencesThatRemain(t *testing.T) {
 		"no refused claims":  {parent: issuer{RefuseClaims: []string{"purpose"}}, want: "refuse-claims"},
 		"an own preset":      {own: issuer{Preset: "echo-jwt", AccessLifetime: time.Hour}, want: "access-lifetime"},
 		"no status list":     {parent: issuer{PublishedLists: []string{"https://app.example/1"}}, want: "status list"},
-		"an own name":        {own: issuer{Issuer: "new", IssuerAliases: []string{"app"}}, want: `is filed under "new"`},
+		"an own name":        {own: issuer{Issuer: "new", IssuerAliases: []string{"app"}}, want: `is stored under "new"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.own.Issuer == "" {

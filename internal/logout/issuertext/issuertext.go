@@ -1,8 +1,9 @@
-// Package issuertext converts between an issuer's settings and the text that replicas keep of them in their database.
-// The text says how tokens are named and dated, which is all that a logout needs. It holds no key and no secret.
+// Package issuertext converts between an issuer's settings and a JSON text, which replicas keep in the table
+// rescind_settings. The text says which claims identify and date the issuer's tokens, which is all that a logout needs.
+// It holds no key and no secret.
 //
-// A parent sends the same text to its followers, and [Comparison] makes a follower judge tokens by it. [Table] shows a
-// member the texts in its database.
+// A parent sends the same text to its followers, where a [Comparison] applies it to the follower's verifier. A [Table]
+// holds the texts that a member has read from its database.
 package issuertext
 
 import (
@@ -101,7 +102,7 @@ func Texts(issuers ...token.TrustedIssuer) map[string]string {
 	return texts
 }
 
-// statedAuthTime returns the value of auth-time in a settings file, or nil if i leaves it out.
+// statedAuthTime returns i's value of the setting auth-time, which may be true, false or left out (nil).
 func statedAuthTime(i token.TrustedIssuer) *bool {
 	if !i.AuthTime && !i.IgnoreAuthTime {
 		return nil
@@ -109,7 +110,7 @@ func statedAuthTime(i token.TrustedIssuer) *bool {
 	return &i.AuthTime
 }
 
-// allowedClaims returns the claims that i's node does not require. It returns nil if that node judges no claims.
+// allowedClaims returns the claims that i lets a token omit. It returns nil if i does not check for missing claims.
 func allowedClaims(i token.TrustedIssuer) []string {
 	if i.RefuseMissing == nil {
 		return nil

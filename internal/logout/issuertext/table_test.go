@@ -18,10 +18,10 @@ func tableOf(rows map[string]string) Table {
 	return TableOf(&read)
 }
 
-func TestOnlyAProvenRowOfAnOlderReleaseStandsInForAStatement(t *testing.T) {
+func TestOnlyAProvenRowOfAnOlderReleaseStandsInForRecordedIssuers(t *testing.T) {
 	table := tableOf(map[string]string{"older": `{}`, "unproven": `{"tentative":true}`, "newer": `{"stating":true}`})
-	if used := table.Recorded(filing.Entry{}).Used; !slices.Equal(used, []string{"older"}) {
-		t.Errorf("the names in use without a statement are %q", used)
+	if used := table.Rows(filing.Entry{}).Used; !slices.Equal(used, []string{"older"}) {
+		t.Errorf("the names in use without recorded issuers are %q", used)
 	}
 }
 

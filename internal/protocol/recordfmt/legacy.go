@@ -38,4 +38,6 @@ func LegacyUntil(records []rescind.Record) (until rescind.Millis) {
 }
 
 // LegacyOver reports whether all records that expire up to until may be dropped at now.
-func LegacyOver(until, now rescind.Millis) bool { return rescind.Record{ExpiresAt: until}.Lapsed(now) }
+func LegacyOver(until, now rescind.Millis) bool {
+	return rescind.Record{ExpiresAt: until}.IsPastRetention(now)
+}

@@ -15,10 +15,10 @@ func TestFirstUnswept(t *testing.T) {
 	for now := 3_000_000 * width; now < 3_000_001*width; now += 777 {
 		fast := now.Add(within + rescind.MaxClockSkew)
 		first := FirstUnswept(now, within)
-		if (rescind.Record{ExpiresAt: rescind.Millis(first) * width}).Lapsed(fast) {
+		if (rescind.Record{ExpiresAt: rescind.Millis(first) * width}).IsPastRetention(fast) {
 			t.Errorf("at %d a node with a fast clock sweeps the first bucket", now)
 		}
-		if !(rescind.Record{ExpiresAt: rescind.Millis(first-1) * width}).Lapsed(fast + 1) {
+		if !(rescind.Record{ExpiresAt: rescind.Millis(first-1) * width}).IsPastRetention(fast + 1) {
 			t.Errorf("at %d a bucket is left out of which nobody sweeps", now)
 		}
 	}

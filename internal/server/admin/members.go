@@ -40,7 +40,7 @@ func (e *Endpoints) PostAcceptLoss(w http.ResponseWriter, r *http.Request) error
 		return nil
 	}
 	err := e.Member.AcceptLoss(r.Context())
-	return e.audit(w, r, err, "accepts the loss of what only lost folders held", "loss not accepted")
+	return e.audit(w, r, err, "accepts the loss of what only lost data directories held", "loss not accepted")
 }
 
 // These constants are the path of PostForget, and the parts of that path before and after the member's name.

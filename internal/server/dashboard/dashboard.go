@@ -66,8 +66,8 @@ type Config struct {
 	// RevocationWarnings returns the warnings that recent revocations got and whose causes persist. nil means none.
 	RevocationWarnings func() []diagnosis.RevocationWarning
 
-	// Misfit returns why the issuers no longer fit the list, or nil. The field may be nil.
-	Misfit func() error
+	// IssuerMismatch returns why the issuers do not match the list, or nil. The field may be nil.
+	IssuerMismatch func() error
 
 	// Draining reports whether the node is shutting down. The context Drained ends when the shutdown begins, which ends
 	// the event streams.
@@ -234,8 +234,8 @@ func (d *Dashboard) problems(st cluster.Status) []diagnosis.Problem {
 	if d.cfg.RevocationWarnings != nil {
 		v.RevocationWarnings = d.cfg.RevocationWarnings()
 	}
-	if d.cfg.Misfit != nil {
-		v.Misfit = d.cfg.Misfit()
+	if d.cfg.IssuerMismatch != nil {
+		v.IssuerMismatch = d.cfg.IssuerMismatch()
 	}
 	d.history.before(&v)
 	return diagnosis.Problems(v)

@@ -72,7 +72,7 @@ type View struct {
 
 	RevocationWarnings []RevocationWarning
 
-	Misfit error // This is why the issuers no longer fit the list, or nil.
+	IssuerMismatch error // This is why the issuers do not match the list, or nil.
 
 	// DroppedBefore holds, for each transport, how many messages it had dropped when the counters in Before were read.
 	DroppedBefore map[string]uint64
@@ -122,7 +122,7 @@ func Problems(v View) []Problem {
 func applyRules(v View) (found []Problem) {
 	for _, rule := range []func(View) []Problem{
 		notReady, reach, crowd, members, clocks, limits, certificates, issuers, transports, counted, uses, reasons,
-		revocationWarnings, suspensions, misfit,
+		revocationWarnings, suspensions, issuerMismatch,
 	} {
 		found = append(found, rule(v)...)
 	}

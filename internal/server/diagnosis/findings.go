@@ -123,7 +123,7 @@ var findings = map[string]advice{
 	},
 	"issuer-setting-changed": {
 		severity: Warning,
-		when:     "Another program has changed an issuer's name, or a claim by which logouts are filed.",
+		when:     "Another program has changed an issuer's name, or a claim by which logouts are keyed.",
 		meaning:  "This node may accept the tokens and users that the other program ends, and would not start again.",
 		do:       "Finish or undo the rollout, so that all programs have the same settings. See docs/library/names.md.",
 	},

@@ -130,10 +130,11 @@ func (i Issuer) keys(uptime time.Duration) (found []Problem) {
 	return found
 }
 
-// misfit reports that another program has changed how the list files the logouts of this node's issuers.
-func misfit(v View) []Problem {
-	if v.Misfit == nil {
+// issuerMismatch reports that another program has changed the recorded name or claims of one of this node's issuers.
+func issuerMismatch(v View) []Problem {
+	if v.IssuerMismatch == nil {
 		return nil
 	}
-	return []Problem{finding("issuer-setting-changed").describe("This node would not start again, because %v.", v.Misfit)}
+	changed := finding("issuer-setting-changed")
+	return []Problem{changed.describe("This node would not start again, because %v.", v.IssuerMismatch)}
 }

@@ -247,7 +247,7 @@ var reasonAdvice = map[cluster.ReasonKind]advice{
 	},
 	cluster.ReasonTokenSettings: {
 		severity: Warning,
-		when:     "A setting that dates, names or admits tokens differs from the parent's, or the parent has changed one.",
+		when:     "A setting that dates, names or accepts tokens differs from the parent's, or the parent has changed one.",
 		meaning:  "An ended login may pass at one of the two, or a new login may get 401.",
 		do: "Leave the settings that date tokens unset on followers, which inherit them, and give the others the " +
 			"parent's value. After a deliberate change at the parent, this finding clears within 15 minutes.",

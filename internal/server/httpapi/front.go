@@ -27,7 +27,7 @@ func (a *API) newDashboard() *dashboard.Dashboard {
 		Node: checkingNode{Node: a.cfg.Node, api: a}, Version: a.cfg.Version, Links: a.cfg.Links, Logger: a.log,
 		Draining: a.draining.Load, Drained: a.drained, Certificates: a.cfg.Certificates, Issuers: a.issuers,
 		Admit: a.admit, Explain: a.cfg.Verifier.Report().Explain, RevocationWarnings: a.revocationWarnings,
-		Misfit:         a.cfg.Verifier.NameKeeper().Problem,
+		IssuerMismatch: a.cfg.Verifier.NameKeeper().Problem,
 		ExplainRefresh: a.cfg.Verifier.ForRefresh().Explain,
 		HasAdminToken:  func(text string) bool { return a.settings.Load().access.HasAdminToken(text) },
 		IssuerNames: func() (names []string) {

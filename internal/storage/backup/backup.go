@@ -13,7 +13,7 @@
 // cipher: anyone with the follower key can read or make one. Versions 3 and 4 are 1 and 2 with
 // legacy records (see package recordfmt). A file of release 0.1 has version 1 and that
 // release's key check. The form of a frame is
-// length 4 | sealed, where what is sealed is
+// length 4 | ciphertext, whose plaintext is
 //
 //	name of the file 16 | number of the frame, from 0 8 | kind 1 | content
 //
@@ -83,7 +83,7 @@ const (
 	// FrameRecords is how many records a frame holds at most.
 	FrameRecords = 8192
 
-	maxFrame = frameHead + FrameRecords*recordfmt.Size + 1024 // and what the seal adds
+	maxFrame = frameHead + FrameRecords*recordfmt.Size + 1024 // and the encryption's overhead
 )
 
 // Writer writes a backup.

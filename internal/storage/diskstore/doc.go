@@ -26,7 +26,7 @@
 //	the last write of the log or of the  this looks like a torn write, so Open discards the data, and this node loses
 //	manifest turns to garbage, or a      the batches acknowledged in it. After Close, the log is empty
 //	log file is deleted
-//	the folder is an older copy          a new epoch, provided that the clock has moved past the newest epoch ever used
+//	the directory is an older copy       a new epoch, provided that the clock has moved past the newest epoch ever used
 //	Pebble finds its own state broken    the process panics: there is no safe way on
 //
 // A failed sync is never repeated, because the kernel may have dropped the dirty pages and report success the second

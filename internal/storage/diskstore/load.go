@@ -73,7 +73,7 @@ func (s *Store) load(now rescind.Millis, readers int, take func([]rescind.Record
 func (s *Store) readWithdrawals(now rescind.Millis, take func([]rescind.Record)) error {
 	return s.scan([]byte{prefixWithdrawal}, []byte{prefixWithdrawal + 1}, func(key, value []byte) error {
 		r, err := recordOf(key, value)
-		if err == nil && !r.Lapsed(now) {
+		if err == nil && !r.IsPastRetention(now) {
 			take([]rescind.Record{r})
 		}
 		return err
@@ -162,7 +162,7 @@ func (s *sectionReader) read(first int) error {
 }
 
 func (s *sectionReader) hold(shard int, r rescind.Record) {
-	if r.Lapsed(s.now) {
+	if r.IsPastRetention(s.now) {
 		return
 	}
 	// Deliver only where the bucket or the shard changes. A bucket's records are sorted by digest, so an incomplete run of

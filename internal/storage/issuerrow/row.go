@@ -34,16 +34,18 @@ const (
 	tentativeMark = "tentative"
 	parentMark    = "parent"
 
-	// statingMark says that the row's first proven writer keeps the list's statement; see package filing.
-	statingMark = "stating"
+	// recordingMark says that the first writer of the row that had seen a token also records its issuers in the list; see
+	// package filing.
+	recordingMark = "stating"
 )
 
 // IsTentative reports whether the row's writer was Untried. Such a row may have a misspelt name.
 func (r Row) IsTentative() bool { return r.members()[tentativeMark] == true }
 
-// IsUsedWithoutStatement reports whether a release that states no names in the list has checked tokens under r's name.
-func (r Row) IsUsedWithoutStatement() bool {
-	return r.Issuer != "" && !r.IsTentative() && r.members()[statingMark] != true
+// IsUsedByEarlierRelease reports whether a release that records no issuers in the list has checked tokens under r's
+// name.
+func (r Row) IsUsedByEarlierRelease() bool {
+	return r.Issuer != "" && !r.IsTentative() && r.members()[recordingMark] != true
 }
 
 func (r Row) isOfParent() bool { return r.members()[parentMark] == true }
@@ -77,7 +79,7 @@ func (r Row) settings() map[string]any {
 	members := r.members()
 	delete(members, tentativeMark)
 	delete(members, parentMark)
-	delete(members, statingMark)
+	delete(members, recordingMark)
 	return members
 }
 

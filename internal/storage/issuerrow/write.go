@@ -38,8 +38,8 @@ const (
 func Next(own Row, standing Standing, table []Row) (Row, Verdict) {
 	row, verdict := next(own, standing, table)
 	recorded, _ := Find(table, own.Issuer)
-	if verdict == Write && !row.IsTentative() && !recorded.IsUsedWithoutStatement() {
-		row = row.withMark(statingMark)
+	if verdict == Write && !row.IsTentative() && !recorded.IsUsedByEarlierRelease() {
+		row = row.withMark(recordingMark)
 	}
 	return row, verdict
 }

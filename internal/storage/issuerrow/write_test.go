@@ -109,7 +109,7 @@ func TestOnlyARowOfAnEarlierReleaseCountsAsUsedWithoutAStatement(t *testing.T) {
 		{table: []Row{login(`{"a":1}`)}, want: true},
 	} {
 		for _, standing := range []Standing{Active, Server, Parent} {
-			if row, _ := Next(login(`{"a":2}`), standing, c.table); row.IsUsedWithoutStatement() != c.want {
+			if row, _ := Next(login(`{"a":2}`), standing, c.table); row.IsUsedByEarlierRelease() != c.want {
 				t.Errorf("over %v, the standing %v writes %s", c.table, standing, row.Claims)
 			}
 		}

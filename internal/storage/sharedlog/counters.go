@@ -106,7 +106,7 @@ func (r *reader) compactionDue(now rescind.Millis) (upTo uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.counters
-	allExpired := rescind.Record{ExpiresAt: c.expiry}.Lapsed(now)
+	allExpired := rescind.Record{ExpiresAt: c.expiry}.IsPastRetention(now)
 	if r.recovering || c.updated <= max(minGarbage, c.copied) && !allExpired {
 		return 0
 	}
@@ -146,7 +146,7 @@ func (l *Log) compactOnce(ctx context.Context, s *stream, holding iter.Seq[resci
 	}
 	var counters []rescind.Record
 	for r := range holding {
-		if isCounter(r) && !r.Lapsed(now) {
+		if isCounter(r) && !r.IsPastRetention(now) {
 			counters = append(counters, r)
 		}
 	}
@@ -219,7 +219,7 @@ func (l *Log) writeCopy(
 func (l *Log) checkCounters(ctx context.Context, s *stream) error {
 	l.reader.mu.Lock()
 	seen := l.reader.counters
-	expiring := rescind.Record{ExpiresAt: seen.expiry}.Lapsed(l.reader.clock.Add(2 * serverSkew))
+	expiring := rescind.Record{ExpiresAt: seen.expiry}.IsPastRetention(l.reader.clock.Add(2 * serverSkew))
 	l.reader.mu.Unlock()
 	if seen.last == 0 || expiring {
 		return nil

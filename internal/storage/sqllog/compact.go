@@ -159,7 +159,7 @@ func partsOf(list List, now rescind.Millis) iter.Seq[[]rescind.Record] {
 				}
 				part = part[:0]
 			}
-			if !r.Lapsed(now) {
+			if !r.IsPastRetention(now) {
 				part = append(part, r)
 			}
 		}

@@ -126,7 +126,9 @@ func (u *unlogged) prune(list List) (left int) {
 
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	maps.DeleteFunc(u.arrivals, func(_ rescind.Digest, a arrival) bool { return a.record.Lapsed(clock.ExpiryTime) })
+	maps.DeleteFunc(u.arrivals, func(_ rescind.Digest, a arrival) bool {
+		return a.record.IsPastRetention(clock.ExpiryTime)
+	})
 	if len(u.arrivals) == 0 {
 		u.arrivals = nil // A map never shrinks.
 	}

@@ -14,7 +14,7 @@ type Setup struct {
 	// Opening is the context with which the application has opened the replica, or nil. All statements get its values.
 	Opening context.Context
 
-	// IsUnnamed says that the operator has set no name. Such a replica founds no list beside another one.
+	// IsUnnamed says that the operator has set no name. Such a replica creates no list beside another one.
 	IsUnnamed bool
 
 	// StoredKey is the cluster key if it comes from FetchKey. The replica writes it back if the database loses it.

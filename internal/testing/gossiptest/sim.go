@@ -301,7 +301,7 @@ func (s *Sim) open(n *node) {
 	for _, r := range slices.SortedFunc(maps.Values(loaded.records), func(a, b rescind.Record) int {
 		return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b))
 	}) {
-		if !r.Lapsed(expiredBy) {
+		if !r.IsPastRetention(expiredBy) {
 			n.set.Merge(r)
 		}
 	}

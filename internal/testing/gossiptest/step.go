@@ -150,7 +150,7 @@ func (s *Sim) ready(n *node) error {
 		}
 		expiryTime, trusted := n.core.ExpiryTime(s.now)
 		for _, rec := range r.Missing {
-			if !trusted || !rec.Lapsed(expiryTime) {
+			if !trusted || !rec.IsPastRetention(expiryTime) {
 				n.set.Merge(rec)
 			}
 		}

@@ -21,7 +21,7 @@ var quotedMessages = map[string][]string{
 		"has been revoked",
 		"before the revocation list was started",
 		"refused a well-signed token",
-		"changed how the list files logouts",
+		"changed the list's issuer names or claims",
 		"a logout may not have the intended effect",
 		"the list is in the database",
 		"a member has joined",

@@ -55,12 +55,12 @@ func checkAgainst(t *rapid.T, b Backend, s Store, model Set, now, latest rescind
 	joined := Set{}
 	for _, r := range all {
 		joined.Join(r)
-		if r.Lapsed(now.Add(-b.BucketWidth)) {
+		if r.IsPastRetention(now.Add(-b.BucketWidth)) {
 			t.Fatalf("%v is still there at %d", r, now)
 		}
 	}
 	for d, want := range model {
-		if !want.Lapsed(latest) && joined[d] != want {
+		if !want.IsPastRetention(latest) && joined[d] != want {
 			t.Fatalf("%v is %v at %d", want, joined[d], latest)
 		}
 	}
@@ -68,7 +68,8 @@ func checkAgainst(t *rapid.T, b Backend, s Store, model Set, now, latest rescind
 	if _, err := s.Load(context.Background(), now, func(r rescind.Record) { live = append(live, r) }); err != nil {
 		t.Fatal(err)
 	}
-	if want := slices.DeleteFunc(all, func(r rescind.Record) bool { return r.Lapsed(now) }); !slices.Equal(live, want) {
+	want := slices.DeleteFunc(all, func(r rescind.Record) bool { return r.IsPastRetention(now) })
+	if !slices.Equal(live, want) {
 		t.Fatalf("load at %d yields %v, want %v", now, live, want)
 	}
 }

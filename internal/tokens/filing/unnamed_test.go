@@ -14,14 +14,14 @@ func TestAnAdoptionIsDueOnlyUntilTheListShowsIt(t *testing.T) {
 	adopted.IsAdopted = true
 
 	for name, c := range map[string]struct {
-		stated, own Entry
-		want        int
+		recorded, own Entry
+		want          int
 	}{
-		"a first adoption":            {stated: shop, own: adopted, want: 1},
-		"a guard with its own name":   {stated: shop, own: aliased},
-		"a list that has the default": {stated: aliased, own: adopted},
+		"a first adoption":            {recorded: shop, own: adopted, want: 1},
+		"a guard with its own name":   {recorded: shop, own: aliased},
+		"a list that has the default": {recorded: aliased, own: adopted},
 	} {
-		if got := DueAdoption(Of([]Entry{c.stated}), c.own); len(got) != c.want {
+		if got := DueAdoption(Of([]Entry{c.recorded}), c.own); len(got) != c.want {
 			t.Errorf("%s: %d facts are due, want %d", name, len(got), c.want)
 		}
 	}

@@ -1,7 +1,8 @@
 package filing
 
-// The logout of a token without a refresh window expires with that token. If the issuer gets a window later, that
-// window must not reach back to such tokens. So the statement also says since when an issuer has had one.
+// A refresh window is the time for which an expired token may still be refreshed. Without a window, the record of a
+// token's logout expires with the token. If the issuer gets a window later, such a token could be refreshed although it
+// was logged out. So the list records since when each issuer has had a window, and older tokens do not get it.
 
 import (
 	"time"
@@ -9,21 +10,23 @@ import (
 	"rescind"
 )
 
-// always is the value of windowSince for an issuer that had its window when its name was first stated.
+// always is the value of windowSince for an issuer that already had its window when its name was first recorded.
 const always = 1
 
 // WindowSince returns since when the issuer with this name has had a refresh window. lacksWindow is true if the list
 // knows that issuer only without one.
 func (l List) WindowSince(name string) (since rescind.Millis, lacksWindow bool) {
 	seconds := l.value(l.hash(name), windowSince)
-	return rescind.MillisOf(time.Unix(int64(seconds), 0)), seconds == 0 && l.States(name)
+	return rescind.MillisOf(time.Unix(int64(seconds), 0)), seconds == 0 && l.IsActive(name)
 }
 
-// DueWindows returns the facts that the list lacks about the windows of the entries, which are in effect since began.
-// They must be stored before the result of [Due]. No fact removes a window, because a program may only have omitted it.
-// An entry without a window therefore passes on the window that its names have in the statement or in the rows,
-// and that of the names which it retires.
-func DueWindows(l List, r Recorded, entries []Entry, began time.Time, retire ...uint32) (facts []Fact) {
+// DueWindows returns the facts that the list lacks about the refresh windows of the entries. began is when the entries
+// took effect, and retire is as for [Due]. The caller must store these facts before those of Due.
+//
+// A recorded window is never removed, because a program may merely have omitted the setting. So all names of an entry
+// get the time that one of them has in the list or in the rows, even if the entry has no window. A new entry without a
+// window gets the time of the names that it replaces.
+func DueWindows(l List, r Rows, entries []Entry, began time.Time, retire ...uint32) (facts []Fact) {
 	completed := l.CompletedBy(r)
 	var ofRetired uint32
 	for _, name := range retire {
@@ -35,17 +38,18 @@ func DueWindows(l List, r Recorded, entries []Entry, began time.Time, retire ...
 		isKnown := false
 		for _, name := range e.names() {
 			since = max(since, completed.value(l.hash(name), windowSince))
-			isKnown = isKnown || completed.mentions(l.hash(name))
+			isKnown = isKnown || completed.isRecorded(l.hash(name))
 		}
 		switch {
-		case since == 0 && !isKnown && !e.HasWindow && ofRetired != 0:
-			since = ofRetired
-		case since == 0 && !e.HasWindow:
-			continue
-		case since == 0 && isKnown:
+		case since != 0: // One of the names already has a window.
+		case e.HasWindow && isKnown: // The issuer gains a window.
 			since = uint32(began.Unix())
-		case since == 0:
+		case e.HasWindow: // A new issuer has no earlier logouts.
 			since = always
+		case !isKnown && ofRetired != 0: // A new name replaces an issuer that had a window.
+			since = ofRetired
+		default:
+			continue
 		}
 
 		for _, name := range e.names() {

@@ -6,8 +6,8 @@ import (
 	"rescind/internal/tokens/filing"
 )
 
-// PrepareReload returns an error if the next entries do not fit. Otherwise the verifier calls commit once it has them.
-// The caller must hold no lock of the verifier.
+// PrepareReload returns an error if the entries next do not match the list. Otherwise the verifier must call commit
+// after it has switched to them. The caller must hold no lock of the verifier.
 func (k *Keeper) PrepareReload(next []filing.Entry) (commit func(), err error) {
 	if !k.isRequired.Load() {
 		return func() {}, nil
@@ -35,7 +35,7 @@ func (k *Keeper) PrepareReload(next []filing.Entry) (commit func(), err error) {
 		k.change = max(k.change, reloaded)
 		k.loadedAt.Store(k.now().Unix())
 		k.isJudged = false
-		k.isStated.Store(false)
+		k.isRecorded.Store(false)
 		k.signal()
 	}, nil
 }

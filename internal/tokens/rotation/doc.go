@@ -16,7 +16,7 @@
 //     These tokens are thus retired about a minute after their use, if the session goes on. Until then, a replay of
 //     them passes.
 //
-// Replicas that have not heard of each other's quick uses each count for themselves, so each may add as many records.
+// Replicas that have not learned of each other's quick uses each count for themselves, so each may add as many records.
 // A token that looks older than it is can cause a further one now and then. That takes an issuer that backdates iat
 // without declaring it, or clocks that are more than ten seconds apart.
 //

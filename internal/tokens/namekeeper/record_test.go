@@ -62,8 +62,8 @@ func TestRecordsAloneDoNotProveAGuardsSettings(t *testing.T) {
 			h.Fatal(err)
 		}
 		h.keeperOf(namekeeper.Guard, quiet, entry("a")).Flush(h.Context())
-		if filing.Read(h.node).States("a") {
-			h.Error("a guard that has seen no token has stated its issuer")
+		if filing.Read(h.node).IsActive("a") {
+			h.Error("a guard that has seen no token has recorded its issuer")
 		}
 	})
 }
@@ -76,7 +76,7 @@ func TestAFirstRefreshWindowAppliesFromTheStart(t *testing.T) {
 		withWindow.RefreshWindow = time.Minute
 		keeper := h.keeperOf(namekeeper.Server, quiet, withWindow)
 		if since, want := keeper.WindowSince("a"), rescind.MillisOf(time.Now()); since != want {
-			h.Errorf("before it is stated, the window applies since %d, want %d", since, want)
+			h.Errorf("before it is recorded, the window applies since %d, want %d", since, want)
 		}
 	})
 }
@@ -103,7 +103,7 @@ func TestAVerifierThatIsNotJudgedIgnoresTheListsWindow(t *testing.T) {
 	})
 }
 
-func TestAListThatStillLoadsTakesLogoutsOnlyUnderStatedNames(t *testing.T) {
+func TestAListThatStillLoadsTakesLogoutsOnlyUnderRecordedNames(t *testing.T) {
 	atStartAndReload(t, func(h *history) {
 		storeWhileLoading := func(name string) error {
 			key := rescind.Key{Scope: rescind.ScopeSub, Issuer: name, ID: "ada"}
@@ -112,17 +112,17 @@ func TestAListThatStillLoadsTakesLogoutsOnlyUnderStatedNames(t *testing.T) {
 				logout.Sender{}, logout.Wait{})
 			return err
 		}
-		beforeStatement := storeWhileLoading("b") // The statement may be in the part that the node lacks.
+		beforeRecording := storeWhileLoading("b") // The recorded issuers may be in the part that the node lacks.
 
 		h.use(entry("a"))
 		h.store(logout.Suspend, rescind.ScopeSub, "a")
-		for _, err := range []error{beforeStatement, storeWhileLoading("b")} {
+		for _, err := range []error{beforeRecording, storeWhileLoading("b")} {
 			if token.Status(err) != http.StatusServiceUnavailable {
 				h.Errorf("under another name, the result is %v, want 503", err)
 			}
 		}
 		if err := storeWhileLoading("a"); err != nil {
-			h.Errorf("under the stated name, the result is %v", err)
+			h.Errorf("under the recorded name, the result is %v", err)
 		}
 		h.wantRefusal(`"b" is new`, entry("b"))
 	})
@@ -133,7 +133,7 @@ type asLoading struct{ *cluster.Node }
 
 func (asLoading) Check(rescind.Token) rescind.Verdict { return rescind.Unknown }
 
-func TestADeclaredChangeIsSoonStatedAgain(t *testing.T) {
+func TestADeclaredChangeIsSoonRecordedAgain(t *testing.T) {
 	atStartAndReload(t, func(h *history) {
 		h.use(entry("b"))
 		h.store(logout.Suspend, rescind.ScopeSub, "b")
@@ -150,10 +150,10 @@ func TestADeclaredChangeIsSoonStatedAgain(t *testing.T) {
 			time.Sleep(127 * time.Second)
 			h.verifier, h.until = nil, time.Now().Add(time.Second)
 			h.use(entry(fmt.Sprint("other", round)))
-			wasLost := !filing.Read(h.node).States("b")
+			wasLost := !filing.Read(h.node).IsActive("b")
 			time.Sleep(6 * time.Second)
-			if isStated := filing.Read(h.node).States("b"); !wasLost || !isStated {
-				h.Fatalf("in round %d, the name was lost: %v, and is stated again: %v", round, wasLost, isStated)
+			if isRecorded := filing.Read(h.node).IsActive("b"); !wasLost || !isRecorded {
+				h.Fatalf("in round %d, the name was lost: %v, and is recorded again: %v", round, wasLost, isRecorded)
 			}
 		}
 	})

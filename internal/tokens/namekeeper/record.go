@@ -13,13 +13,14 @@ const (
 	// watchEvery is the longest pause of Watch.
 	watchEvery = time.Minute
 
-	// watchChangeEvery is that pause while a change is declared. Replicas with the former settings may state those
-	// again until they have stopped.
+	// watchChangeEvery is the longest pause while a change is declared. Replicas with the former settings may record
+	// those again until they have stopped.
 	watchChangeEvery = 5 * time.Second
 
-	// watchNameEvery is how often a program looks for a new statement, which costs no I/O. Until a guard without a name
-	// has seen that statement, it misses the logouts under its application's new name. And until a member has taken
-	// back a name that another application has retired, its new replicas cannot start.
+	// watchNameEvery is how often Watch looks whether the recorded issuers have changed, which costs no I/O. Two cases
+	// are urgent. A guard without a name misses the logouts under its application's new name until it has seen the
+	// change. And if another application has retired a member's name, that member's new replicas cannot start until it
+	// has recorded the name again.
 	watchNameEvery = time.Second
 )
 
@@ -40,14 +41,14 @@ func (k *Keeper) signal() {
 	}
 }
 
-// Watch keeps the statement up to date, and logs when the program stops fitting it, until ctx ends.
+// Watch keeps the recorded issuers up to date until ctx ends. It logs a warning if the program stops matching them.
 func (k *Keeper) Watch(ctx context.Context) {
 	var logged string
 	onProven := k.rules.OnProven
 	for pause := time.Second; k.isRequired.Load(); pause = min(2*pause, watchEvery) {
 		version := filing.Read(k.node).Version()
 		k.Flush(ctx)
-		if onProven != nil && k.hasToken.Load() && k.isStated.Load() {
+		if onProven != nil && k.hasToken.Load() && k.isRecorded.Load() {
 			onProven(ctx)
 			onProven = nil
 		}
@@ -56,8 +57,8 @@ func (k *Keeper) Watch(ctx context.Context) {
 			logged = ""
 		} else if problem.Error() != logged {
 			logged = problem.Error()
-			k.log.Warn("another program has changed how the list files logouts, so some may not apply here, and this "+
-				"program would not start again", "cause", logged)
+			k.log.Warn("another program has changed the list's issuer names or claims, so some logouts may not apply "+
+				"here, and this program would not start again", "cause", logged)
 		}
 
 		if k.isDeclared() {
@@ -103,17 +104,18 @@ func (k *Keeper) Flush(ctx context.Context) {
 		_ = k.surveyLocked(ctx)
 	}
 	if k.judgeLocked(ctx) == nil && (k.isProvenLocked() || k.holdsFollowersLogouts()) {
-		k.passes(k.stateLocked(ctx))
+		k.passes(k.recordLocked(ctx))
 	}
 }
 
-// isProvenLocked reports whether a token or the operator has shown that the program's settings are meant.
+// isProvenLocked reports whether the program's settings can be trusted enough to record them: it has seen a valid
+// token, has recorded them before, or is part of a declared change.
 func (k *Keeper) isProvenLocked() bool {
-	return k.hasToken.Load() || k.stated != nil || k.change == changeDeclared
+	return k.hasToken.Load() || k.recorded != nil || k.change == changeDeclared
 }
 
-// holdsFollowersLogouts reports whether others have filed records under a server's names. Such a server may never see
-// a token itself.
+// holdsFollowersLogouts reports whether the program is a server, and the list has records under its names. Such a
+// server may never see a token, because its followers take all logouts. It must record its issuers all the same.
 func (k *Keeper) holdsFollowersLogouts() bool {
 	if k.rules.Role != Server {
 		return false
@@ -126,15 +128,16 @@ func (k *Keeper) isAdopted() bool {
 	return slices.ContainsFunc(k.issuers.Entries(), func(e filing.Entry) bool { return e.IsAdopted })
 }
 
-// mayState reports whether the program is of a kind that states its issuers.
-func (k *Keeper) mayState() bool {
+// mayRecord reports whether the program may record its issuers. Only a member may, and not under an adopted name.
+func (k *Keeper) mayRecord() bool {
 	return k.member != nil && (k.rules.Role == Guard || k.rules.Role == Server) && !k.isAdopted()
 }
 
-// stateLocked states the entries that are new since the last call, and those whose names the list has lost or retired.
-// Before the first statement, it judges the program again, and returns its refusal.
-func (k *Keeper) stateLocked(ctx context.Context) error {
-	if k.stated == nil && k.mayState() {
+// recordLocked records the entries that have changed since the last call, and those whose names the list has lost or
+// retired. Before it records for the first time, it checks the program again, and returns a refusal. A failed write is
+// no error, because Watch retries it.
+func (k *Keeper) recordLocked(ctx context.Context) error {
+	if k.recorded == nil && k.mayRecord() {
 		k.isJudged = false
 		if err := k.judgeLocked(ctx); err != nil {
 			return err
@@ -143,17 +146,17 @@ func (k *Keeper) stateLocked(ctx context.Context) error {
 
 	l, entries := filing.Read(k.node), k.issuers.Entries()
 	if k.member != nil && k.isAdopted() { // A guard may just have adopted a name.
-		windows := filing.DueWindows(l, *k.recorded.Load(), entries, time.Unix(k.loadedAt.Load(), 0))
+		windows := filing.DueWindows(l, *k.rows.Load(), entries, time.Unix(k.loadedAt.Load(), 0))
 		k.store(ctx, slices.Concat(windows, filing.DueAdoption(l, entries[0]), k.dueStandardClaims(l, entries)))
 	}
-	mayYetAdopt := k.stated == nil && k.unread != nil && slices.ContainsFunc(entries, isUnnamed)
-	if !k.mayState() || mayYetAdopt {
+	mayYetAdopt := k.recorded == nil && k.unread != nil && slices.ContainsFunc(entries, isUnnamed)
+	if !k.mayRecord() || mayYetAdopt {
 		return nil
 	}
 
-	isLost := func(e filing.Entry) bool { return !l.States(e.Name) }
-	due := filing.Changed(entries, slices.DeleteFunc(slices.Clone(k.stated), isLost))
-	if k.stated != nil && len(due) == 0 && k.isDeclared() && k.misfit(entries...) != nil {
+	isLost := func(e filing.Entry) bool { return !l.IsActive(e.Name) }
+	due := filing.Changed(entries, slices.DeleteFunc(slices.Clone(k.recorded), isLost))
+	if k.recorded != nil && len(due) == 0 && k.isDeclared() && k.checkBesideOthers(entries...) != nil {
 		k.change = changeDeclared
 	}
 
@@ -162,38 +165,40 @@ func (k *Keeper) stateLocked(ctx context.Context) error {
 		retire = l.Abandoned(entries)
 	}
 
-	// Replicas with the former settings take their names back while they run, so a declaration ends with a second round.
+	// A declared change, and a change on an empty list, also retire the names that this program lacks. Running replicas
+	// with the former settings record their names again, so this is repeated once the declared change has ended.
 	if hasEnded := k.hasDeclared && !k.isDeclared(); hasEnded || k.change >= changeOfEmpty {
 		due = entries
 		retire = append(k.list().Lacked(k.program(entries, k.before)), l.Abandoned(entries)...)
 	}
-	if !k.stateEntries(ctx, due, retire) {
+	if !k.recordEntries(ctx, due, retire) {
 		return nil
 	}
 
-	k.stated = append([]filing.Entry{}, entries...)
+	k.recorded = append([]filing.Entry{}, entries...)
 	k.hasDeclared = k.isDeclared() && (k.hasDeclared || k.change == changeDeclared)
 	k.change = noChange
-	k.isStated.Store(true)
+	k.isRecorded.Store(true)
 	k.isPending.Store(false)
 	return nil
 }
 
 func isUnnamed(e filing.Entry) bool { return e.IsUnnamed }
 
-// stateEntries is store for all that the list lacks to describe the entries, and to retire names.
-func (k *Keeper) stateEntries(ctx context.Context, entries []filing.Entry, retire []uint32) bool {
-	l, recorded := filing.Read(k.node), *k.recorded.Load()
-	facts := filing.DueWindows(l, recorded, entries, time.Unix(k.loadedAt.Load(), 0), retire...)
+// recordEntries stores the facts that record the entries, and that retire the names in retire. It reports success.
+func (k *Keeper) recordEntries(ctx context.Context, entries []filing.Entry, retire []uint32) bool {
+	l, rows := filing.Read(k.node), *k.rows.Load()
+	facts := filing.DueWindows(l, rows, entries, time.Unix(k.loadedAt.Load(), 0), retire...)
 	return k.store(ctx, slices.Concat(facts, k.dueStandardClaims(l, entries), filing.Due(l, entries, retire...)))
 }
 
-// dueStandardClaims returns the facts by which a service shows that its rollback may look like a script.
+// dueStandardClaims returns the facts by which a service warns that its rollback may look like a script; see
+// filing.List.HasServedLikeAScript.
 func (k *Keeper) dueStandardClaims(l filing.List, entries []filing.Entry) []filing.Fact {
 	if !k.rules.MayBeScript {
 		return nil
 	}
-	return filing.DueStandardClaims(l, *k.recorded.Load(), entries)
+	return filing.DueStandardClaims(l, *k.rows.Load(), entries)
 }
 
 // WindowSince returns since when the refresh window of the issuer with this name applies, or 0.
@@ -202,9 +207,9 @@ func (k *Keeper) WindowSince(name string) rescind.Millis {
 		return 0
 	}
 
-	since, lacksWindow := filing.Read(k.node).CompletedBy(*k.recorded.Load()).WindowSince(name)
-	statesWindow := k.mayState() || k.member != nil && k.isAdopted()
-	if lacksWindow && statesWindow { // The member is about to state its window.
+	since, lacksWindow := filing.Read(k.node).CompletedBy(*k.rows.Load()).WindowSince(name)
+	recordsWindow := k.mayRecord() || k.member != nil && k.isAdopted()
+	if lacksWindow && recordsWindow { // The member is about to record its window.
 		return rescind.MillisOf(time.Unix(k.loadedAt.Load(), 0))
 	}
 	return since
@@ -215,7 +220,7 @@ func (k *Keeper) HasWindow(name string) bool {
 	if !k.isRequired.Load() {
 		return false
 	}
-	since, _ := filing.Read(k.node).CompletedBy(*k.recorded.Load()).WindowSince(name)
+	since, _ := filing.Read(k.node).CompletedBy(*k.rows.Load()).WindowSince(name)
 	return since != 0
 }
 
@@ -226,7 +231,7 @@ func (k *Keeper) store(ctx context.Context, facts []filing.Fact) bool {
 
 	err := k.member.State(ctx, facts)
 	if err != nil {
-		k.log.Debug("could not state the issuers", "error", err)
+		k.log.Debug("could not record the issuers", "error", err)
 	}
 	return err == nil
 }
