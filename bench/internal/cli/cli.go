@@ -28,7 +28,8 @@ type Command struct {
 	Name  string
 	About string // one line; empty for a command that only others start
 
-	// Run fills the result even if it returns an error because a guarantee was broken. It prints only its progress.
+	// Run fills the result, and prints only its progress. If a guarantee is broken, Run goes on measuring, and then
+	// returns an error from [report.Violationf].
 	Run func(ctx context.Context, args []string, r *report.Result) error
 
 	// ReadsProc is set if the command takes some of its figures from /proc.
@@ -88,6 +89,7 @@ func (p Program) measure(ctx context.Context, c Command, args []string) error {
 	if errors.Is(err, flag.ErrHelp) {
 		return nil
 	}
+	r.RecordOutcome(errors.Join(err, ctx.Err()))
 	if len(r.Figures) > 0 {
 		err = errors.Join(err, r.Output.Write(r))
 	}

@@ -39,7 +39,7 @@ func lostError(lost int, timeout time.Duration) error {
 	if lost == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d revocations did not arrive within %v", lost, timeout)
+	return report.Violationf("%d revocations did not arrive within %v", lost, timeout)
 }
 
 // showMethod begins the page, and concludes with the window of main.

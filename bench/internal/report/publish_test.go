@@ -1,11 +1,14 @@
 package report
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // finishedRun returns a run of 1,000 ticks, as it is read back from its --json file. Other processes and other
@@ -53,6 +56,69 @@ func TestARunThatDidNotWatchItsMachineIsNotPublished(t *testing.T) {
 	r.before = pressureOf("", "", "")
 	r.disturbances(pressureOf("", "", ""))
 	expectRefusal(t, r, "does not record")
+}
+
+func TestARunIsPublishedWhateverItHasMeasured(t *testing.T) {
+	run := finishedRun(t, 0, 0)
+	run.RecordOutcome(errors.Join(Violationf("%d passed", 2), errors.Join(nil, Violationf("1 was lost"))))
+	saved := publishTo(t, filepath.Join(t.TempDir(), "check.json"), run)
+	if want := []string{"2 passed", "1 was lost"}; !slices.Equal(saved.Violations, want) {
+		t.Errorf("the saved violations are %q, want %q", saved.Violations, want)
+	}
+}
+
+func TestAnUnfinishedRunIsNotPublished(t *testing.T) {
+	for _, err := range []error{
+		ErrInterrupted,
+		errors.Join(Violationf("2 passed"), ErrInterrupted),
+		fmt.Errorf("round 1: %w", Violationf("2 passed")),
+	} {
+		run := finishedRun(t, 0, 0)
+		run.RecordOutcome(err)
+		expectRefusal(t, run, "has not finished")
+	}
+}
+
+func TestALaterRunErasesNoTotal(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "check.json")
+	began := time.Now()
+	runWith := func(passed float64, totals ...string) *Result {
+		began = began.Add(time.Hour)
+		run := finishedRun(t, 0, 0)
+		run.Started = began
+		run.Totals = totals
+		run.Set("passed", passed)
+		return run
+	}
+
+	publishTo(t, file, runWith(100)) // This figure is no total.
+	publishTo(t, file, runWith(3, "passed"))
+	publishTo(t, file, runWith(0, "passed"))
+	last := runWith(1, "passed")
+	saved := publishTo(t, file, last)
+	if saved.Figures["passed"] != 4 || saved.Figures["check.ns"] != 2 {
+		t.Errorf("the figures are %v, want 4 passed, and the last run's time", saved.Figures)
+	}
+
+	if err := Publish(last, file); err == nil || !strings.Contains(err.Error(), "twice") {
+		t.Errorf("publishing the same run again returns %v", err)
+	}
+	if first := publishTo(t, filepath.Join(t.TempDir(), "new.json"), last); first.Figures["passed"] != 1 {
+		t.Errorf("a new file has the figures %v, want 1 passed", first.Figures)
+	}
+}
+
+// publishTo publishes a run, and returns what the file then holds.
+func publishTo(t *testing.T, file string, run *Result) *Result {
+	t.Helper()
+	if err := Publish(run, file); err != nil {
+		t.Fatal(err)
+	}
+	saved, err := Read(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return saved
 }
 
 func expectRefusal(t *testing.T, r *Result, reason string) {

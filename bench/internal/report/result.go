@@ -31,6 +31,16 @@ type Result struct {
 	// Busy is set if that share was too high during the run. [Publish] refuses such a run.
 	Busy bool `json:"busy"`
 
+	// Unfinished is set if the command has stopped before it had all its figures. [Publish] refuses such a run.
+	Unfinished bool `json:"unfinished,omitempty"`
+
+	// Violations describe the guarantees that were broken during the run; see [Violationf].
+	Violations []string `json:"violations,omitempty"`
+
+	// Totals names the figures that [Publish] adds up over all runs that it saves to one file. They count rare events,
+	// which a repeated run must not erase.
+	Totals []string `json:"totals,omitempty"`
+
 	// Figures are the results by dotted names. Names are a contract: scripts
 	// read them. The last part is the unit (p50_ms, ns, bytes, per_second),
 	// or ratio.RIVAL, or a count.

@@ -33,7 +33,8 @@ const (
 //	{NAME}          the figure of bench with that name, from the newest run that has it
 //	{NAME/DIVISOR}  the same in a larger unit
 //	{NAME@RATE}     a p99 whose run does not count its calls, and made RATE of them a second
-//	{runs}          links to the runs that have supplied figures since the last {runs}, with commits and processors
+//	{runs}          links to the runs that have supplied figures since the last {runs}, with commits, processors, and
+//	                the guarantees that were broken in them
 //	{?}             at the start of a line: leave the line out unless the saved runs have all of its figures
 var placeholder = regexp.MustCompile(`\{([\w.]+)(?:/(\d+))?(?:@(\d+))?\}`)
 
@@ -52,6 +53,8 @@ type savedRun struct {
 	Figures  map[string]float64
 	Samples  map[string][]float64 // These are the rounds of the figures that have any.
 	Blocks   json.RawMessage      // "bench/lab publish" leaves them out.
+
+	Violations []string
 }
 
 type machine struct {
@@ -144,9 +147,13 @@ func (runs savedRuns) withMeasuredLines(template string) string {
 	return kept.String()
 }
 
-// link returns a link to the run, its commit, and the maker of its processor.
+// link returns a link to the run, its commit, the maker of its processor, and its violations.
 func (r savedRun) link() string {
-	return fmt.Sprintf("[%s](../figures/%[1]s) (`%.8s`, %s)", r.file, r.Version, firstWord.FindString(r.Machine.CPU))
+	about := fmt.Sprintf("`%.8s`, %s", r.Version, firstWord.FindString(r.Machine.CPU))
+	for _, violation := range r.Violations {
+		about += ";\n**" + violation + "**"
+	}
+	return fmt.Sprintf("[%s](../figures/%[1]s) (%s)", r.file, about)
 }
 
 // checkTail fails if the figure is a p99 of too few calls.
@@ -257,5 +264,17 @@ func TestFillFigures(t *testing.T) {
 		if got, err := runs.fill(template); err == nil {
 			t.Errorf("%s gives %q, want an error", template, got)
 		}
+	}
+}
+
+func TestAPageQuotesTheViolationsOfItsRuns(t *testing.T) {
+	const run = `{"version": "01234567", "machine": {"cpu": "AMD"}, "violations": ["2 were lost"], "figures": {"a": 3}}`
+	runs, err := runsOf(map[string]string{"a.json": run})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "3 [a.json](../figures/a.json) (`01234567`, AMD;\n**2 were lost**)"
+	if got, err := runs.fill("{a} {runs}"); got != want || err != nil {
+		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
 }

@@ -48,6 +48,9 @@ func RunCheck(ctx context.Context, args []string, result *report.Result) error {
 	}
 	r.Set("check.false_negatives", float64(r.missed))
 	r.HighlightZero(r.missed, "revoked identifiers that were not found, in all measurements")
+	if r.missed > 0 {
+		return report.Violationf("%d revoked identifiers were not found", r.missed)
+	}
 	return nil
 }
 

@@ -31,6 +31,9 @@ var logoutStores = []logoutStore{
 	{key: "blacklist", name: "blacklist table", list: insertList},
 }
 
+// meetingTime is how long replicas get to find each other by gossip before their warm-up.
+const meetingTime = 2500 * time.Millisecond
+
 // contention is one run of lab contention. It takes the rate, the rounds and the duration from replicasBench, which
 // also schedules the logouts.
 type contention struct {
@@ -139,7 +142,9 @@ func (c *contention) measureTurn(ctx context.Context, server *sqltest.Server, wh
 		if _, err := d.add(ctx, c.replicas); err != nil {
 			return err
 		}
-		measure.Sleep(ctx, c.duration/2) // The replicas find each other.
+		if who.hasGossip {
+			measure.Sleep(ctx, min(c.duration, meetingTime))
+		}
 		if _, err := c.logOut(ctx, d.replicas, c.duration/3); err != nil {
 			return err
 		}
@@ -211,7 +216,7 @@ func (c *contention) judge(kind sqltest.Kind) error {
 	c.r.HighlightZero(deadlocks, "deadlocks in "+name)
 	c.r.HighlightZero(failed, "failed logouts with "+name)
 	if deadlocks > 0 || failed > 0 {
-		return fmt.Errorf("with %s, Rescind had %d deadlocks and %d failed logouts", name, deadlocks, failed)
+		return report.Violationf("with %s, Rescind had %d deadlocks and %d failed logouts", name, deadlocks, failed)
 	}
 	return nil
 }

@@ -73,13 +73,18 @@ func (b *fleetBench) takeTurn(ctx context.Context, f *fixture.Fixture, s fleetSy
 	if err != nil {
 		return err
 	}
-	warmUp := b.duration // The first warm-up is longer, because servers do some work only once after their start.
+
+	// Servers do some work only once after their start.
+	if _, err := deliver(ctx, nodes, b.newIDs(b.rates[0], b.duration*4/5), b.rates[0]); err != nil {
+		return err
+	}
+	idle := idleCPU(ctx, b.duration/2, servers.cpu)
+
 	for _, rate := range b.rates {
-		if _, err := deliver(ctx, nodes, b.newIDs(rate, warmUp), rate); err != nil {
+		if _, err := deliver(ctx, nodes, b.newIDs(rate, b.duration/5), rate); err != nil { // the warm-up
 			return err
 		}
-		warmUp = b.duration / 5
-		if err := b.measureWindow(ctx, servers, nodes, rate, delayPrefix(s.key, n, rate)); err != nil {
+		if err := b.measureWindow(ctx, servers, idle, nodes, rate, delayPrefix(s.key, n, rate)); err != nil {
 			return err
 		}
 	}
@@ -104,17 +109,15 @@ func deliver(ctx context.Context, nodes []localList, ids []string, rate int) ([]
 }
 
 // measureWindow records one round of the figures whose names begin with prefix. CPU time counts from the first call
-// until the last node holds the last logout.
+// until the last node holds the last logout, less what the servers use while idle.
 func (b *fleetBench) measureWindow(
-	ctx context.Context, servers *fleetServers, nodes []localList, rate int, prefix string,
+	ctx context.Context, servers *fleetServers, idle cpuUse, nodes []localList, rate int, prefix string,
 ) error {
 	ids := b.newIDs(rate, b.duration)
 	runtime.GC() // no system pays for another's garbage
-	serversBefore := servers.cpu()
-	nodesBefore := measure.CPUTime()
+	stopMeter := startCPUMeter(servers.cpu)
 	calls, err := deliver(ctx, nodes, ids, rate)
-	nodesUsed := measure.CPUTime() - nodesBefore
-	serversUsed := servers.cpu() - serversBefore
+	busy := stopMeter()
 	if err != nil {
 		return err
 	}
@@ -128,10 +131,8 @@ func (b *fleetBench) measureWindow(
 	b.r.Sample(prefix+"p50_ms", report.Quantile(d.lastNode, 0.5))
 	b.r.Sample(prefix+"p99_ms", report.Quantile(d.lastNode, 0.99))
 	b.r.Sample(prefix+"acknowledged.p50_ms", report.Quantile(d.acknowledged, 0.5))
-	if nodesUsed > 0 { // the system reports CPU time
-		b.r.Sample(prefix+"servers.cpu_ms", measure.Millis(serversUsed)/float64(len(calls)))
-		b.r.Sample(prefix+"nodes.cpu_ms", measure.Millis(nodesUsed)/float64(len(calls)))
-	}
+	b.r.Sample(prefix+"servers.logout_cpu_ms", busy.msAbove(idle)/float64(len(calls)))
+	b.r.Sample(prefix+"servers.idle_cpu_ms_per_second", idle.msPerSecond())
 	b.r.Figures[prefix+"late_or_failed"] += float64(d.lateOrFailed)
 	return nil
 }

@@ -73,9 +73,7 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 		}
 		grid := report.Grid{Prefix: databasePrefix + trial + ".*."}
 		add := func(name, key string, run func(f *fixture.Fixture, prefix string) error) {
-			if !slices.Contains(grid.Rows, report.Label{name, key}) {
-				grid.Row(name, key)
-			}
+			grid.Row(name, key)
 			steps.Add(trial+": "+name, func() error {
 				return b.network.With(func(f *fixture.Fixture) error { return run(f, databasePrefix+trial+"."+key+".") })
 			})
@@ -102,12 +100,9 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 			grid.Title = "From the start of a process until it is ready, with PostgreSQL"
 			grid.Columns = []report.Label{{"s", "s"}}
 			for _, records := range b.stored {
-				measureRound := func(f *fixture.Fixture, prefix string) error {
+				add(fmt.Sprint(records, " records"), fmt.Sprint(records), func(f *fixture.Fixture, prefix string) error {
 					return b.measureStart(ctx, f, prefix, ours, records)
-				}
-				for range b.rounds {
-					add(fmt.Sprint(records, " records"), fmt.Sprint(records), measureRound)
-				}
+				})
 			}
 		}
 		steps.Add(trial+": the table", func() error { b.showGrid(grid); return nil })
@@ -137,7 +132,7 @@ func (b *replicasBench) measureIdle(
 		r := &readings[i]
 		r.at = time.Now()
 		r.database, _ = proc.CPU(d.database.server.ID()) // The result is 0 if the system does not report it.
-		r.replicas, _ = d.cpu()
+		r.replicas = d.cpu()                             // The database is not among d.servers.
 		r.statements, err = d.database.number(ctx, statementsRun)
 		if err != nil {
 			return err
@@ -153,8 +148,7 @@ func (b *replicasBench) measureIdle(
 	return err
 }
 
-// measureStart records how long a replica takes to start when no other runs. Each round needs its own database,
-// because a replica waits for a killed predecessor.
+// measureStart records how long a replica takes to start when no other runs.
 func (b *replicasBench) measureStart(
 	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, records int,
 ) error {
@@ -162,11 +156,24 @@ func (b *replicasBench) measureStart(
 	if err != nil {
 		return err
 	}
-	took, err := d.join(ctx, 1, records)
-	if err != nil {
-		return err
+	for range b.rounds {
+		added, err := d.add(ctx, 1)
+		if err != nil {
+			return err
+		}
+		replica := added[0]
+		b.r.Sample(prefix+"s", replica.startup.Seconds())
+
+		var held int
+		if err := replica.call("Held", struct{}{}, &held); err != nil {
+			return err
+		}
+		if held < records {
+			b.violate("a new replica was ready with %d of %d revocations", held, records)
+		}
+		replica.client.Close() // The replica stops cleanly, because the next one would wait for a killed one.
+		<-replica.Done()
 	}
-	b.r.Sample(prefix+"s", took.Seconds())
 	return nil
 }
 

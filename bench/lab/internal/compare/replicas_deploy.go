@@ -35,10 +35,12 @@ type rollout struct {
 	mu                sync.RWMutex
 	serving, starting []string
 
-	logouts, failed, requests, passed atomic.Int64
+	logouts, failed  atomic.Int64
+	requests, passed atomic.Int64 // These count the next requests after the logouts that have succeeded.
+	errors           atomic.Int64 // These requests got no answer, or a status that their token does not explain.
 
 	delaysMu sync.Mutex      // delaysMu guards delays.
-	delays   []time.Duration // This is how long each successful logout has taken.
+	delays   []time.Duration // This is how long each logout has taken. A failed one counts as delayTimeout or more.
 }
 
 func newRollout(client *appClient) *rollout {
@@ -70,13 +72,14 @@ func (b *replicasBench) replaceFleet(ctx context.Context, prefix string, d *depl
 
 // record records the counts and the times of all visits, which must have ended.
 func (r *rollout) record(result *report.Result, prefix string) error {
-	if len(r.delays) == 0 {
+	if r.failed.Load() == r.logouts.Load() {
 		return fmt.Errorf("cannot measure: none of %d logouts has succeeded", r.logouts.Load())
 	}
 	result.Set(prefix+"calls", float64(r.logouts.Load()))
 	result.Set(prefix+"failed", float64(r.failed.Load()))
 	result.Set(prefix+"requests", float64(r.requests.Load()))
 	result.Set(prefix+"passed", float64(r.passed.Load()))
+	result.Set(prefix+"errors", float64(r.errors.Load()))
 	result.Set(prefix+"p50_ms", measure.Millis(report.Quantile(r.delays, 0.5)))
 	result.Set(prefix+"p99_ms", measure.Millis(report.Quantile(r.delays, 0.99)))
 	return nil
@@ -135,24 +138,33 @@ func (r *rollout) visit(ctx context.Context) error {
 		if i < len(r.starting) && errors.Is(err, syscall.ECONNREFUSED) {
 			return nil // A replica listens only once it is ready.
 		}
-		r.requests.Add(1)
-		r.passed.Add(int64(passed))
-		return err
+		r.countRequest(passed, err)
+		return nil
 	})
+}
+
+// countRequest counts a next request by the results of [appClient.ask].
+func (r *rollout) countRequest(passed int, err error) {
+	r.requests.Add(1)
+	r.passed.Add(int64(passed))
+	if err != nil {
+		r.errors.Add(1)
+	}
 }
 
 // logOut counts and times one logout, and reports whether it has succeeded.
 func (r *rollout) logOut(ctx context.Context, addr, raw string) bool {
 	r.logouts.Add(1)
 	began := time.Now()
-	if r.client.mustPass(ctx, []string{addr}, "/logout", raw) != nil {
-		r.failed.Add(1)
-		return false
-	}
+	err := r.client.mustPass(ctx, []string{addr}, "/logout", raw)
 	took := time.Since(began)
+	if err != nil {
+		r.failed.Add(1)
+		took = max(took, delayTimeout)
+	}
 
 	r.delaysMu.Lock()
 	defer r.delaysMu.Unlock()
 	r.delays = append(r.delays, took)
-	return true
+	return err == nil
 }

@@ -163,7 +163,8 @@ func (r *rollout) visitFrozen(ctx context.Context, index int, replica pausable) 
 		return err
 	}
 	if err := c.mustPass(ctx, frozen, "/hello", raw); err != nil { // This also opens the connection.
-		return err
+		r.errors.Add(1)
+		return ctx.Err()
 	}
 
 	if err := replica.Pause(); err != nil {
@@ -176,14 +177,12 @@ func (r *rollout) visitFrozen(ctx context.Context, index int, replica pausable) 
 	isSent := make(chan struct{})
 	noteSent := sync.OnceFunc(func() { close(isSent) })
 	trace := &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { noteSent() }}
-	answered := make(chan error)
-	go func() {
-		passed, err := c.ask(httptrace.WithClientTrace(ctx, trace), frozen, "/hello", raw)
-		r.requests.Add(1)
-		r.passed.Add(int64(passed))
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	asking.Go(func() {
+		r.countRequest(c.ask(httptrace.WithClientTrace(ctx, trace), frozen, "/hello", raw))
 		noteSent() // The request may have failed earlier.
-		answered <- err
-	}()
+	})
 	<-isSent
-	return errors.Join(replica.Continue(), <-answered)
+	return replica.Continue()
 }

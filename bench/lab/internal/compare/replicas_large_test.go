@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 )
 
@@ -45,14 +47,20 @@ func TestFlagsSelectThePhasesOfALargeFleet(t *testing.T) {
 	}
 }
 
-func TestALargeFleetIsJudged(t *testing.T) {
-	b := largeBench(t, "--fleet 54")
-	if err := b.judgeLargeFleet(); err != nil {
-		t.Errorf("no request has passed, but the run fails: %v", err)
-	}
-	b.r.Set("replicas.database.large.n54.frozen.passed", 1)
-	if b.judgeLargeFleet() == nil {
-		t.Error("a request has passed, but the run succeeds")
+func TestWhichCountsOfALargeFleetAreViolations(t *testing.T) {
+	violations := map[string]int{"calm.calls": 0, "deploy.passed": 0, "frozen.passed": 1, "deploy.errors": 1}
+	for figure, want := range violations {
+		b := largeBench(t, "--fleet 54")
+		b.r.Set("replicas.database.large.n54."+figure, 1)
+		b.judgeLargeFleet()
+		b.r.RecordOutcome(errors.Join(b.violations...))
+
+		if len(b.r.Violations) != want || b.r.Unfinished {
+			t.Errorf("%s gives the violations %q, want %d in a finished run", figure, b.violations, want)
+		}
+		if !slices.Contains(b.r.Totals, "replicas.database.large.n54.deploy.passed") {
+			t.Errorf("the deploy's passed requests are not among the totals %q", b.r.Totals)
+		}
 	}
 }
 
@@ -128,6 +136,45 @@ func TestAFrozenReplicaIsAskedAfterTheLogout(t *testing.T) {
 		if users.requests.Load() != 1 || users.passed.Load() != int64(wantPassed) {
 			t.Errorf("%d of %d requests pass, want %d of 1", users.passed.Load(), users.requests.Load(), wantPassed)
 		}
+	}
+}
+
+// answeringByPath returns a replica that gives each path a fixed status.
+func answeringByPath(statuses map[string]int) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(statuses[r.URL.Path]) })
+}
+
+func TestAVisitCountsAnErrorAndGoesOn(t *testing.T) {
+	replica := answeringByPath(map[string]int{"/logout": http.StatusOK, "/hello": http.StatusServiceUnavailable})
+	users := newRollout(serveReplicas(t, signerOfApp(t), replica, replica))
+	if err := users.visit(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := users.visitFrozen(t.Context(), 0, nil); err != nil { // The visit ends before the pause.
+		t.Fatal(err)
+	}
+
+	r := report.New("replicas")
+	if err := users.record(r, ""); err != nil || r.Figures["errors"] != 2 || r.Figures["requests"] != 1 {
+		t.Errorf("the error is %v, and the figures are %v, want 2 errors and 1 request", err, r.Figures)
+	}
+}
+
+func TestAFailedLogoutCountsAsASlowOne(t *testing.T) {
+	replica := answeringByPath(map[string]int{"/logout": http.StatusServiceUnavailable, "/hello": http.StatusOK})
+	client := serveReplicas(t, signerOfApp(t), replica, replica)
+
+	users := newRollout(client)
+	if err := users.visit(t.Context()); err != nil || len(users.delays) != 1 || users.delays[0] < delayTimeout {
+		t.Errorf("in a large fleet, the error is %v, and the delays are %v", err, users.delays)
+	}
+
+	r := report.New("replicas")
+	if err := client.measure(t.Context(), r, "", 2); err != nil {
+		t.Fatal(err)
+	}
+	if r.Figures["failed"] != 2 || r.Figures["acknowledged_ms"] != measure.Millis(delayTimeout) {
+		t.Errorf("among few replicas, the figures are %v", r.Figures)
 	}
 }
 

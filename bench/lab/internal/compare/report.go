@@ -31,7 +31,7 @@ func (c *comparison) show(context.Context) (err error) {
 		wrong += c.r.Set(prefix+"refused_live", float64(s.leaks.refused))
 		wrong += c.r.Set(prefix+"withheld", float64(s.leaks.withheld))
 		if wrong > 0 && strings.HasPrefix(s.name, "Rescind") {
-			err = errors.Join(err, fmt.Errorf("%s: %.0f answers were wrong or missing; the table says which", s.name, wrong))
+			err = errors.Join(err, report.Violationf("%s gave %.0f wrong or missing answers", s.name, wrong))
 		}
 	}
 	c.r.Grid(grid)

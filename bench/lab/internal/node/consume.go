@@ -26,10 +26,10 @@ var gaps = []time.Duration{0, time.Millisecond}
 
 // doubleResult counts the double uses at one gap.
 type doubleResult struct {
-	gap            time.Duration
-	pairs, doubles int
-	detected       int       // the double uses that the nodes detected
-	measured       []float64 // gaps between the calls, in ms
+	gap        time.Duration
+	pairs      int
+	byAccepted [3]int    // This counts the tokens of which 0, 1 and 2 uses were accepted.
+	measured   []float64 // gaps between the calls, in ms
 }
 
 // RunConsume runs lab consume.
@@ -52,8 +52,17 @@ func RunConsume(ctx context.Context, args []string, r *report.Result) error {
 	if err := fixture.With(s.dir, func(f *fixture.Fixture) error { return s.doubles(ctx, f, r) }); err != nil {
 		return err
 	}
-	return s.rates(ctx, r)
+	if err := s.rates(ctx, r); err != nil {
+		return err
+	}
+	if refused := r.Figures[refusedFigure]; refused > 0 {
+		return report.Violationf("both uses of %.0f tokens were refused", refused)
+	}
+	return nil
 }
+
+// refusedFigure counts the tokens of which neither use was accepted.
+const refusedFigure = "consume.available.refused"
 
 // gapRounds is the number of rounds into which the tokens of each gap are split.
 const gapRounds = 20
@@ -77,20 +86,16 @@ func (s consumeBench) doubles(ctx context.Context, f *fixture.Fixture, r *report
 	}
 	t := report.Table{
 		Title:   "Mode available: tokens used twice, by the time between their uses on two nodes",
-		Columns: []string{"gap", "measured, p50 ms", "p99 ms", "used twice", "per million", "detected"},
+		Columns: []string{"gap", "measured, p50 ms", "p99 ms", "used twice", "per million"},
 		Caption: "A second use within the propagation delay succeeds, and the nodes detect it afterwards.",
 	}
-	unnoticed := 0
 	for _, d := range all {
-		name, share := fmt.Sprintf("consume.available.gap_%dus.", d.gap.Microseconds()),
-			float64(d.doubles)/float64(d.pairs)
+		name := fmt.Sprintf("consume.available.gap_%dus.", d.gap.Microseconds())
+		doubles := float64(d.byAccepted[2])
 		t.Row(d.gap, report.Median(d.measured), report.Quantile(d.measured, 0.99),
-			r.Set(name+"doubles", float64(d.doubles)),
-			r.Set(name+"doubles_per_million", 1e6*share),
-			r.Set(name+"detected", float64(d.detected)))
-		unnoticed += d.doubles - d.detected
+			r.Set(name+"doubles", doubles), r.Set(name+"doubles_per_million", 1e6*doubles/float64(d.pairs)))
+		r.Figures[refusedFigure] += float64(d.byAccepted[0])
 	}
-	r.HighlightZero(unnoticed, "double uses that the nodes did not detect")
 	r.Table(t)
 	return nil
 }

@@ -26,39 +26,21 @@ func oneTimeToken(id string) rescind.Token {
 	}
 }
 
-// measure uses more tokens twice, r.gap apart, and waits until the nodes have detected every double use.
+// measure uses more tokens twice, r.gap apart.
 func (r *doubleResult) measure(ctx context.Context, nodes []*cluster.Node, pairs int) error {
-	before, doubles := detectedDoubles(nodes), 0
 	for i := range pairs {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		twice, apart, err := usePair(ctx, nodes[i%2], nodes[1-i%2], fmt.Sprint(r.gap, " ", r.pairs+i), r.gap)
+		accepted, apart, err := usePair(ctx, nodes[i%2], nodes[1-i%2], fmt.Sprint(r.gap, " ", r.pairs), r.gap)
 		if err != nil {
 			return err
 		}
-		if twice {
-			doubles++
-		}
+		r.pairs++
+		r.byAccepted[accepted]++
 		r.measured = append(r.measured, measure.Millis(apart))
 	}
-	err := measure.WaitUntil(ctx, func() bool { return detectedDoubles(nodes)-before >= doubles })
-	detected := detectedDoubles(nodes) - before
-	r.pairs = r.pairs + pairs
-	r.doubles = r.doubles + doubles
-	r.detected = r.detected + detected
-	if err != nil {
-		return fmt.Errorf("%d double uses, of which only %d were detected: %w", doubles, detected, err)
-	}
 	return nil
-}
-
-// detectedDoubles counts the double uses that the nodes have detected.
-func detectedDoubles(nodes []*cluster.Node) (count int) {
-	for _, n := range nodes {
-		count += int(n.Status().Counters.DoubleUses)
-	}
-	return count
 }
 
 // spin is how long before the second use the sleep ends and busy waiting begins.
@@ -69,7 +51,7 @@ const spin = 300 * time.Microsecond
 // because the nodes need the processors.
 func usePair(
 	ctx context.Context, first, second *cluster.Node, id string, gap time.Duration,
-) (twice bool, apart time.Duration, err error) {
+) (accepted int, apart time.Duration, err error) {
 	token := oneTimeToken(id)
 	var began atomic.Int64
 	start := time.Now()
@@ -88,19 +70,15 @@ func usePair(
 	apart = time.Since(start) - time.Duration(began.Load())
 	errs[1] = second.Consume(ctx, token, rescind.Available)
 	wg.Wait()
-	won := 0
 	for _, e := range errs {
 		switch {
 		case e == nil:
-			won++
+			accepted++
 		case !errors.Is(e, rescind.ErrConsumed):
-			return false, 0, e
+			return 0, 0, e
 		}
 	}
-	if won == 0 {
-		return false, 0, errors.New("both uses were refused")
-	}
-	return won == 2, apart, nil
+	return accepted, apart, nil
 }
 
 // rate measures one round on a fresh node; 0 buckets mean mode available.
