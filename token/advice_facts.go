@@ -199,7 +199,7 @@ func (a *signedToken) acceptedFacts(known facts) (found facts) {
 func (a *signedToken) accessFacts(known facts) facts {
 	t := &a.Token
 	found := hadClaim(rescind.ScopeIss)
-	found |= hadClaim(rescind.ScopeJTI).when(a.claims.jti != "") // Token.ID may be derived.
+	found |= hadClaim(rescind.ScopeJTI).when(a.claims.hasJTI) // Token.ID may be derived.
 	found |= hadClaim(rescind.ScopeSID).when(t.Session != "")
 	found |= hadClaim(rescind.ScopeSub).when(t.Subject != "")
 	found |= hadClaim(rescind.ScopeClientID).when(t.ClientID != "")

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/golang-jwt/jwt/v5"
 )
 
 // largeToken returns a token of almost DefaultMaxTokenBytes, most of it a claim that repeats item between open and end.
@@ -18,6 +20,26 @@ func heapBytes() int {
 	runtime.GC()
 	runtime.ReadMemStats(&m)
 	return int(m.HeapAlloc)
+}
+
+// One more field in a signedToken can move it to the allocator's next size class.
+func TestMemoryOfAUsualCacheEntry(t *testing.T) {
+	const tokens, most = 5000, 1500
+	type usualClaims struct {
+		jwt.RegisteredClaims
+		Session string `json:"sid"`
+	}
+	v := newVerifier(t, nil, nil, hsIssuer())
+	before := heapBytes()
+	for i := range tokens {
+		raw := signHS(hsHeader, payload(fmt.Sprintf(`"sid":"%036d"`, i)))
+		must(claimsAs[usualClaims](must(v.Verify(raw))))
+	}
+
+	used, counted := (heapBytes()-before)/tokens, v.Report().CacheStats().Bytes/tokens
+	if used > most || used > counted {
+		t.Errorf("an entry takes %d bytes and counts as %d; want at most %d, all counted", used, counted, most)
+	}
 }
 
 func TestCacheBoundsTheMemoryOfLargeTokens(t *testing.T) {

@@ -95,7 +95,7 @@ func (a *signedToken) forAudience(expected []string) bool {
 	}
 	audience := a.Audience
 	if a.Type == TypeOneTime && slices.Contains(audience, names.OneTimeAudience) {
-		audience = a.claims.sessionAud
+		audience = *a.claims.sessionAud
 	}
 	return isForIssuer || slices.ContainsFunc(audience, func(aud string) bool { return slices.Contains(expected, aud) })
 }
@@ -127,7 +127,7 @@ func (v *Verifier) checkTimes(a *signedToken, r *verifyOptions, now rescind.Mill
 	case c.nbf > now.Add(leeway+r.relaxed.Early) && c.nbf > c.iat:
 		return refuseClaim(ErrNotYetValid, "time", "nbf", "the token is not valid yet", "")
 	case max(c.iat, c.nbf) > v.latestIssue(now, r):
-		return refuseClaim(ErrIssuedInFuture, "time", cmp.Or(c.iatClaim, "iat"), "the token was issued in the future", "")
+		return refuseClaim(ErrIssuedInFuture, "time", a.iatClaim(), "the token was issued in the future", "")
 	}
 	return nil
 }

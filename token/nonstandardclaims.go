@@ -100,7 +100,7 @@ func (t *trusted) date(c *claims, payload jsontext.Value) error {
 			return jws.RefuseValue(t.IssuedAtClaim, "the claim with the time of issue", flaw)
 		}
 		if at != 0 && (c.Iat == 0 || at < c.Iat) { // the earlier time, so that the setting revives no token
-			c.Iat, c.iatClaim = at, t.IssuedAtClaim
+			c.Iat, c.isIatRenamed = at, true
 		}
 	}
 	isAccess := slices.Contains(t.types, c.typ)

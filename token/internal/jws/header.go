@@ -67,7 +67,21 @@ type HeaderCache struct{ last atomic.Pointer[parsedHeader] }
 
 type parsedHeader struct {
 	Header
-	raw []byte
+	raw     []byte // JSON
+	segment string // raw in base64url
+}
+
+// Split is the function Split, but does not decode the cached header again. The caller must not change the result's
+// Header.
+func (c *HeaderCache) Split(token string, maxBytes int) (Compact, error) {
+	return split(token, maxBytes, c.decode)
+}
+
+func (c *HeaderCache) decode(segment string) ([]byte, bool) {
+	if last := c.last.Load(); last != nil && last.segment == segment {
+		return last.raw, true
+	}
+	return strict.DecodeSegment(segment)
 }
 
 // Parse is ParseHeader, without the work if raw is the cached header.
@@ -85,7 +99,7 @@ func (c *HeaderCache) Remember(raw []byte, h Header) {
 	last := c.last.Load()
 	isOther := last != nil && !bytes.Equal(last.raw, raw)
 	if last == nil || (isOther && rand.IntN(replaceEvery) == 0) {
-		c.last.Store(&parsedHeader{h, raw})
+		c.last.Store(&parsedHeader{Header: h, raw: raw, segment: strict.Base64.EncodeToString(raw)})
 	}
 }
 
