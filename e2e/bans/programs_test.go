@@ -53,7 +53,7 @@ type program struct {
 // isShutOut reports whether p has started, but refuses every token because its issuer does not match the list.
 func (p *program) isShutOut(raw string) bool {
 	isUnavailable := send(p.routes, "GET /v1/check", raw, "").Code == http.StatusServiceUnavailable
-	return isUnavailable && strings.Contains(p.log(), "the issuer settings do not match the list")
+	return isUnavailable && strings.Contains(p.log(), "no token is accepted, because the issuer")
 }
 
 // logbook is the log of a guard in this process.
