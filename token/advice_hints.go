@@ -16,7 +16,7 @@ import (
 func (v *Verifier) logHints(t *Verified, added facts) {
 	log, issuer := v.config.Logger, t.issuer
 
-	isRefusedOrAllowed := t.Token.Subject == "" && issuer.RefuseMissing != nil // See missing.go.
+	isRefusedOrAllowed := t.Token.Subject == "" && issuer.RefuseMissing != nil // See check_missing.go.
 	if added.has(missedUser) && !isRefusedOrAllowed {
 		log.Warn(`a token lacks the claim that names its user, so suspensions and "log out everywhere" by that `+
 			"name do not end such tokens; set the issuer's subject-claim (in Go, TrustedIssuer.SubjectClaim or "+

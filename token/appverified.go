@@ -275,7 +275,7 @@ func (v AppVerified) PlanLogout() LogoutPlan {
 // isRevoked reports whether the verifier has a Checker, and that Checker finds a revocation of the token.
 func (v AppVerified) isRevoked() bool {
 	c := v.token.verifier.config.Checker
-	return c != nil && check(c, &v.token.Verified) == rescind.Revoked
+	return c != nil && askList(c, &v.token.Verified) == rescind.Revoked
 }
 
 // Consume is [Verifier.Consume] for this token. It consumes no other token that has the same jti. Before it stores

@@ -52,7 +52,7 @@ func (v *Verifier) checkRecords(a *signedToken, r *verifyOptions) error {
 		checker = a.checker
 	}
 
-	switch verdict := check(checker, &a.Verified); {
+	switch verdict := askList(checker, &a.Verified); {
 	case verdict == rescind.Valid, verdict == rescind.Stale && r.acceptStale:
 		return nil
 	case verdict == rescind.Revoked && a.suspended(&v.node):
@@ -76,6 +76,25 @@ func (a *signedToken) checkRotation(r *verifyOptions) error {
 		return errRetired
 	}
 	return nil
+}
+
+// askList returns the verdict of c on the token.
+//
+// A token of a silent login is dated by its old auth_time, which may lie before the start of the list. Only its records
+// are judged by that date. Whether it predates the list is judged by its own time of issue.
+func askList(c Checker, v *Verified) rescind.Verdict {
+	verdict := checkNames(c, v)
+	mayRestOnStart := verdict == rescind.Predated || verdict == rescind.Unknown
+	if v.renewedAt == 0 || !mayRestOnStart {
+		return verdict
+	}
+
+	// The node's state is read before its records, so that a lookup that has missed a record never counts as fresh.
+	standing := c.Check(rescind.Token{IssuedAt: v.listedAt(), ExpiresAt: v.Token.ExpiresAt})
+	if checkNames(c, v) == rescind.Revoked {
+		return rescind.Revoked
+	}
+	return standing
 }
 
 // checkNames asks c about every name under which the token can be revoked.

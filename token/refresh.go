@@ -51,6 +51,26 @@ func (v *Verified) refreshWindow() time.Duration {
 	return v.issuer.RefreshWindow
 }
 
+// checkRefreshWindow refuses to refresh an expired token that was issued before its issuer got a refresh window. The
+// record of its logout may have expired with it.
+func (v *Verifier) checkRefreshWindow(a *signedToken, r *verifyOptions, now rescind.Millis) error {
+	if !r.purpose.rules().needsRefreshable || a.refreshWindow() == 0 {
+		return nil
+	}
+
+	hasExpired := a.claims.exp != 0 && now > a.claims.exp.Add(v.config.Leeway)
+	if hasExpired && cmp.Or(a.claims.issued, a.claims.exp) < v.names.WindowSince(a.issuer.Issuer) {
+		return errExpired
+	}
+	return nil
+}
+
+// hasWindowElsewhere reports whether another program, or another release of this one, may refresh v after its exp.
+func (v *Verified) hasWindowElsewhere() bool {
+	lacksWindow := v.issuer.RefreshWindow == 0 && v.Type != TypeOneTime
+	return lacksWindow && v.verifier != nil && v.verifier.names.HasWindow(v.issuer.Issuer)
+}
+
 // The code below connects tokens with package internal/tokens/rotation, which has the rules of a rotation.
 
 var errRetired = rotation.ErrRetired

@@ -157,7 +157,7 @@ func (s *stream) watchNames() {
 	var watches []func()
 	watch := func(n name) {
 		watches = append(watches, w.WatchToken(n.Token, func() {
-			if v.isNarrowed(checker, n) && check(checker, v) != rescind.Revoked {
+			if v.isNarrowed(checker, n) && askList(checker, v) != rescind.Revoked {
 				time.AfterFunc(0, s.watchAgain) // The caller may hold s.mu.
 			} else {
 				revoked()
@@ -189,7 +189,7 @@ func (s *stream) watchRotation(revoked func()) (watches []func()) {
 	for _, lookup := range v.rotation.Watches(checker) {
 		watches = append(watches, s.watcher.WatchToken(lookup, func() {
 			switch {
-			case check(checker, v) == rescind.Revoked: // A revocation of the whole issuer covers the lookup too.
+			case askList(checker, v) == rescind.Revoked: // A revocation of the whole issuer covers the lookup too.
 				revoked()
 			case v.isRetired():
 				s.end(errRetired)

@@ -7,6 +7,8 @@ import (
 	"rescind"
 	"rescind/internal/base/problem"
 	"rescind/internal/protocol/nodeapi"
+	"rescind/token/internal/checkers"
+	"rescind/token/internal/names"
 )
 
 // Consumer records the use of one-time tokens. *cluster.Node implements it. Consume returns nil only for the first
@@ -100,3 +102,29 @@ var (
 	ErrUndecided = rescind.ErrUndecided
 	ErrStrictOff = rescind.ErrStrictOff
 )
+
+// surviveLogins moves the issue time of a one-time token past the logins that have ended its subject's sessions, so
+// that an emailed link still works after a login. Such a login revokes the subject and records its cutoff under
+// names.DisplacedID. The token keeps its issue time if any logout covers it, if it belongs to a session, which the login
+// has ended, or if it predates the list, which may have forgotten its use.
+func (v *Verified) surviveLogins(c Checker, loginAt rescind.Millis) {
+	t := v.Token
+	if t.Session != "" {
+		return
+	}
+	revoked := func(id string, at rescind.Millis) bool {
+		return c.Check(rescind.Token{Issuer: t.Issuer, ID: id, IssuedAt: at}) == rescind.Revoked
+	}
+	// A login stores names.LinksID first, so it must be read last.
+	displaced := checkers.Cutoff(c, rescind.Token{Issuer: t.Issuer, ID: names.DisplacedID(t.Subject)}, v.at)
+	if displaced < t.IssuedAt {
+		return
+	}
+	if revoked(names.LoginsID(t.Subject), loginAt) || revoked(names.LinksID(t.Subject), t.IssuedAt) {
+		return
+	}
+	t.ID, t.Subject = "", "" // What remains is the client, the key, the issuer and the time of issue.
+	if verdict := c.Check(t); verdict == rescind.Valid || verdict == rescind.Stale {
+		v.Token.IssuedAt = displaced + 1
+	}
+}

@@ -29,7 +29,7 @@ type nameSet struct {
 	standIns []name
 	replaced rescind.Token
 
-	exceptions []rescind.Token // the lookups of "log out all other sessions"; see revoked.go
+	exceptions []rescind.Token // the lookups of "log out all other sessions"; see logins.go
 	ownSubject *string         // the subject before VerifiedByApp added the caller's, or nil
 	successor  string          // the session that addSuccessorSession has added to ids, or ""
 }

@@ -3,12 +3,10 @@ package token
 // This file shows a verifier's issuers to the keeper that admits them to the list.
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
 
-	"rescind"
 	"rescind/internal/protocol/recordfmt"
 	"rescind/internal/tokens/filing"
 	"rescind/internal/tokens/namekeeper"
@@ -88,24 +86,4 @@ func (v *Verifier) noteIfProvesSettings(a *signedToken) {
 // provesSettings reports whether a well-signed token shows that its issuer's entry describes real tokens.
 func (signed *signedToken) provesSettings() bool {
 	return signed.refusal == nil && signed.forAudience(nil) && signed.Token.Session != sessiontoken.TrialSession
-}
-
-// checkRefreshWindow refuses to refresh an expired token that was issued before its issuer got a refresh window. The
-// record of its logout may have expired with it.
-func (v *Verifier) checkRefreshWindow(a *signedToken, r *verifyOptions, now rescind.Millis) error {
-	if !r.purpose.rules().needsRefreshable || a.refreshWindow() == 0 {
-		return nil
-	}
-
-	hasExpired := a.claims.exp != 0 && now > a.claims.exp.Add(v.config.Leeway)
-	if hasExpired && cmp.Or(a.claims.issued, a.claims.exp) < v.names.WindowSince(a.issuer.Issuer) {
-		return errExpired
-	}
-	return nil
-}
-
-// hasWindowElsewhere reports whether another program, or another release of this one, may refresh v after its exp.
-func (v *Verified) hasWindowElsewhere() bool {
-	lacksWindow := v.issuer.RefreshWindow == 0 && v.Type != TypeOneTime
-	return lacksWindow && v.verifier != nil && v.verifier.names.HasWindow(v.issuer.Issuer)
 }

@@ -300,7 +300,7 @@ func (v *Verified) siblingsCutoff() time.Time {
 	minted := min(v.mintedAt(), latestIssue)
 	cutoff := max(earliestCutoff, minted).Time()
 	if c := v.verifier.config.Checker; c != nil {
-		if verdict := check(c, v); verdict == rescind.Revoked || verdict == rescind.Predated {
+		if verdict := askList(c, v); verdict == rescind.Revoked || verdict == rescind.Predated {
 			return cutoff
 		}
 	}

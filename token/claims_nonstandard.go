@@ -2,7 +2,7 @@ package token
 
 // This file turns a library's token into the canonical one. The settings of TrustedIssuer that describe an issuer's
 // claims are applied here, once for each token, so that the rest of the verifier sees only standard claims.
-// lookupnames.go applies the settings that name the session, subject and client.
+// names.go applies the settings that name the session, subject and client.
 
 import (
 	"encoding/json/jsontext"
@@ -156,19 +156,3 @@ func (v *Verified) dateByAuthTime(c *claims, t *trusted) {
 // listedAt returns the time to compare with the start time of the list. A silent login keeps an auth_time from before
 // that start, and would otherwise be refused again and again.
 func (v *Verified) listedAt() rescind.Millis { return max(v.Token.IssuedAt, v.renewedAt) }
-
-// check returns the verdict of c on the token.
-func check(c Checker, v *Verified) rescind.Verdict {
-	verdict := checkNames(c, v)
-	mayRestOnStart := verdict == rescind.Predated || verdict == rescind.Unknown
-	if v.renewedAt == 0 || !mayRestOnStart {
-		return verdict
-	}
-
-	// The node's state is read before its records, so that a lookup that has missed a record never counts as fresh.
-	standing := c.Check(rescind.Token{IssuedAt: v.listedAt(), ExpiresAt: v.Token.ExpiresAt})
-	if checkNames(c, v) == rescind.Revoked {
-		return rescind.Revoked
-	}
-	return standing
-}
