@@ -9,21 +9,27 @@ import (
 	"testing"
 )
 
-func TestMapNamesEveryFile(t *testing.T) {
+func TestThePackageCommentNamesEveryFile(t *testing.T) {
 	doc, err := os.ReadFile("doc.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	files, _ := filepath.Glob("*.go")
-	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-	for _, row := range regexp.MustCompile(`(?m)^//\t(\w+\.go) +\w`).FindAllStringSubmatch(string(doc), -1) {
-		if i := slices.Index(files, row[1]); i >= 0 {
-			files = slices.Delete(files, i, i+1)
-		} else {
-			t.Errorf("the map in doc.go names %s, which does not exist or is named twice", row[1])
+
+	named := []string{"doc.go"}
+	for _, row := range regexp.MustCompile(`(?m)^//\t[a-z]+(\*|\.go)  .*`).FindAllString(string(doc), -1) {
+		for _, pattern := range regexp.MustCompile(`\w+(\*|\.go)`).FindAllString(row, -1) {
+			files, _ := filepath.Glob(pattern)
+			if len(files) == 0 {
+				t.Errorf("doc.go names %s, which matches no file", pattern)
+			}
+			named = append(named, files...)
 		}
 	}
+
+	files, _ := filepath.Glob("*.go")
 	for _, name := range files {
-		t.Errorf("the map in doc.go lacks %s", name)
+		if !strings.HasSuffix(name, "_test.go") && !slices.Contains(named, name) {
+			t.Errorf("doc.go does not name %s", name)
+		}
 	}
 }
