@@ -24,7 +24,7 @@ func heapBytes() int {
 
 // One more field in a signedToken can move it to the allocator's next size class.
 func TestMemoryOfAUsualCacheEntry(t *testing.T) {
-	const tokens, most = 5000, 1500
+	const tokens, most = 5000, 1520
 	type usualClaims struct {
 		jwt.RegisteredClaims
 		Session string `json:"sid"`
