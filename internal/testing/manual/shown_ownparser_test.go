@@ -92,7 +92,7 @@ func (a auth) protect(kind int, next func(http.ResponseWriter, *http.Request, ap
 }
 
 // refresh answers with a new access token. That token keeps sid and auth_time, so that the session's logout and
-// LogoutUser end it, even if this replica has not heard of them yet.
+// LogoutUser end it, even if this replica has not received those logouts yet.
 func (a auth) refresh(w http.ResponseWriter, r *http.Request, own appClaims) {
 	key, err := a.key(r.Context(), own.Subject)
 	if err != nil {
