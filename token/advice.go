@@ -80,7 +80,7 @@ func (v *Verifier) wouldPassCheck(a *signedToken) bool {
 	}
 
 	now := rescind.MillisOf(v.config.Now())
-	return v.checkClaims(a, asCheck, now) == nil && v.findEnding(a, asCheck, now) == nil
+	return v.checkClaims(a, asCheck, now) == nil && v.checkLists(a, asCheck, now) == nil
 }
 
 // teach records what a shows with the given credit, unless a has already taught that.

@@ -20,117 +20,123 @@ func (v *Verifier) Verify(raw string) (*Verified, error) {
 	return v.verifyInto(new(Verified), raw, &verifyOptions{}) // inlined, so that it can be on the caller's stack
 }
 
-func (v *Verifier) verify(raw string, r verifyOptions) (*Verified, error) {
-	return v.verifyInto(nil, raw, &r)
+// verify is Verify with options.
+func (v *Verifier) verify(raw string, opts verifyOptions) (*Verified, error) {
+	return v.verifyInto(nil, raw, &opts)
 }
 
-// verifyInto is verify, but stores the result in verified unless that is nil.
-func (v *Verifier) verifyInto(verified *Verified, raw string, r *verifyOptions) (*Verified, error) {
-	a := v.cache.Get().get(raw)
-	if a == nil {
+// verifyInto runs a whole check: it authenticates raw unless the cache has it, and then calls accept. It stores the
+// result in verified, or provides the memory itself if verified is nil.
+func (v *Verifier) verifyInto(verified *Verified, raw string, opts *verifyOptions) (*Verified, error) {
+	signed := v.cache.Get().get(raw)
+	if signed == nil {
 		var err error
-		if a, err = v.authenticateAndCache(raw, r); err != nil {
+		if signed, err = v.authenticateAndCache(raw, opts); err != nil {
 			return nil, err
 		}
 	}
 	switch {
 	case verified != nil: // The caller has provided the memory.
-	case a.cached: // Other requests share a, so this one needs a copy.
+	case signed.cached: // Other requests share the cache entry, so this request needs a copy.
 		verified = new(Verified)
 	default:
-		verified = &a.Verified
+		verified = &signed.Verified
 	}
 
-	verified, err := v.accept(verified, a, r)
-	v.learn(a, r, err)
+	verified, err := v.accept(verified, signed, opts)
+	v.learn(signed, opts, err)
 	return verified, err
 }
 
 // authenticateAndCache checks the signature of a token that is not in the cache.
-func (v *Verifier) authenticateAndCache(raw string, r *verifyOptions) (*signedToken, error) {
+func (v *Verifier) authenticateAndCache(raw string, opts *verifyOptions) (*signedToken, error) {
 	v.settleNames()
-	a, err := v.authenticate(raw)
+	signed, err := v.authenticate(raw)
 	if err != nil {
-		v.learnUnread(raw, r, err)
+		v.learnUnread(raw, opts, err)
 		return nil, err
 	}
 
-	a.raw = strings.Clone(raw) // The caller may reuse that memory for an unverified token.
-	a.cached = v.shouldCache(a)
-	if a.cached {
-		a.checker = v.node.CheckerFor(v.config.Checker, a.firstLookup())
-		v.cache.Get().put(a, v.expiryCutoff())
+	signed.raw = strings.Clone(raw) // The caller may reuse that memory for an unverified token.
+	signed.cached = v.shouldCache(signed)
+	if signed.cached {
+		signed.checker = v.node.CheckerFor(v.config.Checker, signed.firstLookup())
+		v.cache.Get().put(signed, v.expiryCutoff())
 	}
-	return a, nil
+	return signed, nil
 }
 
-// shouldCache reports whether to cache a token that has just been authenticated. A token whose signature is cheap to
-// check, such as an HMAC, must not evict another each time, so a full cache admits it only if it soon comes again.
-func (v *Verifier) shouldCache(a *signedToken) bool {
+// shouldCache reports whether to cache a token that has just been authenticated. If its signature is cheap to check, as
+// an HMAC is, evicting another token is seldom worth it. A full cache then takes the token only when it sees the token
+// for the second time.
+func (v *Verifier) shouldCache(signed *signedToken) bool {
 	if v.cache.Get() == nil {
 		return false
 	}
-	return !a.cheap || v.cache.Get().admits(a.raw)
+	return !signed.cheap || v.cache.Get().admits(signed.raw)
 }
 
-// accept decides about a token whose signature is valid. It returns verified, filled in, if every step passes.
-func (v *Verifier) accept(verified *Verified, a *signedToken, r *verifyOptions) (*Verified, error) {
-	// The copy comes first because it loads most of a at once. The steps below would wait for one cache line at a time.
-	*verified = a.Verified
+// accept runs every step that follows the signature check. These steps run on each use of a token, cached or not. If
+// they all pass, accept fills in verified and returns it.
+func (v *Verifier) accept(verified *Verified, signed *signedToken, opts *verifyOptions) (*Verified, error) {
+	// The copy comes first because it loads most of signed into the CPU cache at once. Otherwise the steps below would
+	// wait for one cache line at a time.
+	*verified = signed.Verified
 
-	at, err := v.checkClaimsNow(a, r)
+	at, err := v.checkClaimsNow(signed, opts)
 	if err != nil {
 		return nil, err
 	}
 	now := rescind.MillisOf(at)
 
-	if err := v.checkAudienceIsSet(a, r, now); err != nil {
+	if err := v.checkAudienceIsSet(signed, opts, now); err != nil {
 		return nil, err
 	}
-	if err := a.checkBindingPolicy(r); err != nil {
+	if err := signed.checkBindingPolicy(opts); err != nil {
 		return nil, err
 	}
-	if err := v.checkRefreshWindow(a, r, now); err != nil {
+	if err := v.checkRefreshWindow(signed, opts, now); err != nil {
 		return nil, err
 	}
-	if err := v.checkNeededClaims(a, r, now); err != nil {
+	if err := v.checkNeededClaims(signed, opts, now); err != nil {
 		return nil, err
 	}
-	if err := v.checkNotEnded(a, r, now); err != nil {
+	if err := v.checkListsAndNoteClock(signed, opts, now); err != nil {
 		return nil, err
 	}
 
-	v.fillIn(verified, a, r, at)
+	v.fillIn(verified, signed, opts, at)
 	return verified, nil
 }
 
-// checkNotEnded is findEnding for a token whose claims have passed.
+// checkListsAndNoteClock calls checkLists for a token whose claims have passed. If the token's time of issue is in the
+// future, it also records that time in the issuer's Clock.
 //
-// It also shows a token that is dated ahead to its issuer's Clock, which moves the cutoff of later logouts past that
-// token. A suspended user's token counts too, so that the cutoff of the reinstatement covers it.
-func (v *Verifier) checkNotEnded(a *signedToken, r *verifyOptions, now rescind.Millis) error {
-	err := v.findEnding(a, r, now)
+// A "log out everywhere" revokes the tokens issued up to a cutoff, and the Clock moves later cutoffs past this token.
+// The token of a suspended user is recorded too, so that it stays revoked when the suspension is lifted.
+func (v *Verifier) checkListsAndNoteClock(signed *signedToken, opts *verifyOptions, now rescind.Millis) error {
+	err := v.checkLists(signed, opts, now)
 
-	isDatedAhead := a.claims.issued > now && a.claims.issued <= v.latestIssue(now, r)
+	isDatedAhead := signed.claims.issued > now && signed.claims.issued <= v.latestIssue(now, opts)
 	if isDatedAhead && (err == nil || err == errSuspended) {
-		a.issuer.Clock.observe(a, now)
+		signed.issuer.Clock.observe(signed, now)
 	}
 	return err
 }
 
-// findEnding asks the revocation list and the issuer's status list whether the token has ended. If one cannot decide
-// and the other refuses the token, the refusal prevails.
-func (v *Verifier) findEnding(a *signedToken, r *verifyOptions, now rescind.Millis) error {
-	listed := v.checkRevocation(a, r, now)
-	if isRefusal(listed) || r.purpose.rules().ignoresStatusList {
-		return listed
+// checkLists looks the token up in the revocation list and in the issuer's status list. If one list cannot decide and
+// the other refuses the token, checkLists returns the refusal.
+func (v *Verifier) checkLists(signed *signedToken, opts *verifyOptions, now rescind.Millis) error {
+	listErr := v.checkRevocation(signed, opts, now)
+	if isRefusal(listErr) || opts.purpose.rules().ignoresStatusList {
+		return listErr
 	}
 
-	status := a.checkStatus(now, v.node.KnowsTime)
-	if isRefusal(status) {
-		return status
+	statusErr := signed.checkStatus(now, v.node.KnowsTime)
+	if isRefusal(statusErr) {
+		return statusErr
 	}
-	return cmp.Or(listed, status)
+	return cmp.Or(listErr, statusErr)
 }
 
 // isUndecided reports whether err means that the node cannot decide, rather than that the token is invalid.
@@ -139,22 +145,23 @@ func isUndecided(err error) bool { return errors.Is(err, ErrStale) || errors.Is(
 // isRefusal reports whether err means that the token is certainly invalid.
 func isRefusal(err error) bool { return err != nil && !isUndecided(err) }
 
-// fillIn adds to verified what depends on the time and the purpose of the check.
-func (v *Verifier) fillIn(verified *Verified, a *signedToken, r *verifyOptions, at time.Time) {
-	rules := r.purpose.rules()
+// fillIn sets the fields of verified that cannot be cached, because they depend on the time or the purpose of the
+// check.
+func (v *Verifier) fillIn(verified *Verified, signed *signedToken, opts *verifyOptions, at time.Time) {
+	rules := opts.purpose.rules()
 	verified.at, verified.leeway = at, v.config.Leeway
-	verified.Token.ExpiresAt = v.expiry(a, r)
+	verified.Token.ExpiresAt = v.expiry(signed, opts)
 	if !rules.addsWindow {
-		verified.refreshableFor = a.refreshWindow()
+		verified.refreshableFor = signed.refreshWindow()
 	}
-	if a.claims.exp == 0 && r.relaxed.WithoutExp == 0 {
-		verified.lifetimeFrom = a.claims.iat
+	if signed.claims.exp == 0 && opts.relaxed.WithoutExp == 0 {
+		verified.lifetimeFrom = signed.claims.iat
 	}
 
 	if !rules.ignoresList {
-		verified.signed, verified.terms = secret.Hide(a), r.checkTerms
+		verified.signed, verified.terms = secret.Hide(signed), opts.checkTerms
 	}
-	if a.Type == TypeOneTime && v.config.Checker != nil {
-		verified.surviveLogins(v.config.Checker, a.claims.authTime)
+	if signed.Type == TypeOneTime && v.config.Checker != nil {
+		verified.surviveLogins(v.config.Checker, signed.claims.authTime)
 	}
 }

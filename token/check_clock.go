@@ -7,34 +7,35 @@ import (
 	"rescind"
 )
 
-// checkClaimsNow is checkClaims at the present time, which it returns. It drops an expired token from the cache.
-func (v *Verifier) checkClaimsNow(a *signedToken, r *verifyOptions) (now time.Time, err error) {
+// checkClaimsNow reads the clock and calls checkClaims. It returns the time that it used. It also drops an expired
+// token from the cache.
+func (v *Verifier) checkClaimsNow(signed *signedToken, opts *verifyOptions) (now time.Time, err error) {
 	now = v.config.Now()
-	err = v.checkClaims(a, r, rescind.MillisOf(now))
+	err = v.checkClaims(signed, opts, rescind.MillisOf(now))
 	if err == nil || !dependsOnTime(err) {
 		return now, err
 	}
 
-	now, err = v.checkClaimsAgain(a, r)
+	now, err = v.checkClaimsAgain(signed, opts)
 	if errors.Is(err, ErrExpired) {
-		v.cache.Get().drop(a.raw)
+		v.cache.Get().drop(signed.raw)
 	}
 	return now, err
 }
 
-// checkClaimsAgain repeats a check of the claims that the time has failed, because the clock may have jumped. A
-// rejection holds only if the node trusts its clock both before and after the new reading. Otherwise the node cannot
-// decide, unless the token has ended anyway.
-func (v *Verifier) checkClaimsAgain(a *signedToken, r *verifyOptions) (now time.Time, err error) {
+// checkClaimsAgain repeats checkClaims after a refusal that depends on the time, because the clock may have jumped. A
+// second refusal is returned only if the node trusts its clock both before and after the new reading. Otherwise the
+// result is errClock, unless the revocation list or the status list refuses the token anyway.
+func (v *Verifier) checkClaimsAgain(signed *signedToken, opts *verifyOptions) (now time.Time, err error) {
 	wasTrusted := v.node.KnowsTime()
 	now = v.config.Now()
-	err = v.checkClaims(a, r, rescind.MillisOf(now))
+	err = v.checkClaims(signed, opts, rescind.MillisOf(now))
 	if err == nil || wasTrusted && v.node.KnowsTime() {
 		return now, err
 	}
 
-	if ending := v.findEnding(a, r, rescind.MillisOf(now)); isRefusal(ending) {
-		return now, ending
+	if listErr := v.checkLists(signed, opts, rescind.MillisOf(now)); isRefusal(listErr) {
+		return now, listErr
 	}
 	return now, errClock
 }

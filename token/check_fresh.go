@@ -40,7 +40,7 @@ type Freshness struct {
 	// checks are waiting.
 	Version string
 
-	bad              error // set if Tighten could not parse a header
+	headerErr        error // set if Tighten could not parse a header
 	isLimitOfRequest bool  // MaxStaleness comes from a header
 }
 
@@ -54,14 +54,14 @@ func FreshnessOf(h http.Header) Freshness {
 // verified the token.
 func (f Freshness) Tighten(versions, staleness []string) Freshness {
 	if len(staleness) > 0 {
-		f = f.within(staleness)
+		f = f.withMaxStaleness(staleness)
 	}
 	if len(versions) == 0 {
 		return f
 	}
 	version := strings.Join(versions, ",")
 	if version == "" {
-		f.bad = errNoVersion
+		f.headerErr = errNoVersion
 	}
 	if f.Version != "" {
 		version = f.Version + "," + version
@@ -72,11 +72,12 @@ func (f Freshness) Tighten(versions, staleness []string) Freshness {
 
 var errNoVersion = &rescind.InvalidError{Field: VersionHeader, Problem: "is empty"}
 
-func (f Freshness) within(values []string) Freshness {
+// withMaxStaleness returns f with the limit in the values of a MaxStalenessHeader, if that limit is stricter.
+func (f Freshness) withMaxStaleness(values []string) Freshness {
 	max, ok := parseStaleness(values)
 	switch {
 	case !ok:
-		f.bad = &rescind.InvalidError{
+		f.headerErr = &rescind.InvalidError{
 			Field: MaxStalenessHeader, Problem: "must be one duration such as 500ms, or a number of seconds, above 0",
 		}
 	case f.MaxStaleness == 0 || max < f.MaxStaleness:
@@ -99,31 +100,32 @@ func (v *Verifier) VerifyFresh(ctx context.Context, raw string, f Freshness) (*V
 	return v.verifyFresh(ctx, raw, f, verifyOptions{})
 }
 
-func (v *Verifier) verifyFresh(ctx context.Context, raw string, f Freshness, r verifyOptions) (*Verified, error) {
-	r.acceptStale, r.maxStaleness = f.AcceptStale, f.MaxStaleness
-	r.forRoute = r.binding != bindingElsewhere // Introspection has no route.
-	verified, err := v.verify(raw, r)
+func (v *Verifier) verifyFresh(ctx context.Context, raw string, f Freshness, opts verifyOptions) (*Verified, error) {
+	opts.acceptStale, opts.maxStaleness = f.AcceptStale, f.MaxStaleness
+	opts.forRoute = opts.binding != bindingElsewhere // Introspection has no route.
+	verified, err := v.verify(raw, opts)
 	switch {
 	case err != nil:
-		return nil, f.blame(err)
-	case f.bad != nil:
-		return nil, f.bad
+		return nil, f.attributeStaleness(err)
+	case f.headerErr != nil:
+		return nil, f.headerErr
 	case f.Version == "":
 		return verified, nil
 	}
 
-	late := v.waitFor(rescind.ForCaller(ctx, callerOf(verified)), f.Version)
-	if verified, err = v.verify(raw, r); err != nil { // the awaited revocation may cover the token
-		return nil, f.blame(err)
+	waitErr := v.waitFor(rescind.ForCaller(ctx, callerOf(verified)), f.Version)
+	if verified, err = v.verify(raw, opts); err != nil { // the awaited revocation may cover the token
+		return nil, f.attributeStaleness(err)
 	}
-	if late != nil {
-		return nil, late
+	if waitErr != nil {
+		return nil, waitErr
 	}
 	return verified, nil
 }
 
-// blame tells a limit on staleness that the request has set from the route's own, which no client can bring about.
-func (f Freshness) blame(err error) error {
+// attributeStaleness replaces errStaleForRoute with errStaleForRequest if the limit came from the request's header. Any
+// client can cause that error, whereas a missed limit of the route is a problem for the operator.
+func (f Freshness) attributeStaleness(err error) error {
 	if err == errStaleForRoute && f.isLimitOfRequest {
 		return errStaleForRequest
 	}
@@ -170,8 +172,8 @@ func (v *Verifier) ExpectMaxStaleness(max time.Duration) {
 	}
 }
 
-// freshWithin reports whether the Checker lags by at most max. Call it before the lookup, so that the lookup sees a
-// set that is at least as fresh.
+// freshWithin reports whether the Checker lags by at most max. A max of 0 means no limit. Call freshWithin before the
+// lookup, so that the lookup sees a revocation list that is at least as fresh.
 func (v *Verifier) freshWithin(max time.Duration) bool {
 	return max == 0 || v.node.FreshWithin(max)
 }

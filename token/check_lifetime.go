@@ -42,23 +42,30 @@ func (v *Verifier) clusterLifetime() time.Duration {
 	return v.config.MaxLifetime
 }
 
-// expiry returns when a expires under r. A token without exp expires after r.relaxed.WithoutExp, or else after the maximum
-// lifetime.
-func (v *Verifier) expiry(a *signedToken, r *verifyOptions) rescind.Millis {
+// expiry returns when the token expires for this check. If the purpose allows a refresh, that time includes the refresh
+// window.
+//
+// A token without exp expires one lifetime after its iat. That lifetime is the shortest of the current maximum, the
+// maximum that applied at iat, and Inspection.WithoutExp if that is set.
+func (v *Verifier) expiry(signed *signedToken, opts *verifyOptions) rescind.Millis {
+	c := &signed.claims
 	switch {
-	case a.claims.exp != 0 && r.purpose.rules().addsWindow:
-		return a.claims.exp.Add(a.refreshWindow())
-	case a.claims.exp != 0:
-		return a.claims.exp
-	case r.relaxed.WithoutExp > 0:
-		return a.claims.iat.Add(min(r.relaxed.WithoutExp, v.maxLifetime(), v.node.LifetimeAt(a.claims.iat)))
+	case c.exp != 0 && opts.purpose.rules().addsWindow:
+		return c.exp.Add(signed.refreshWindow())
+	case c.exp != 0:
+		return c.exp
+	case opts.relaxed.WithoutExp > 0:
+		return c.iat.Add(min(opts.relaxed.WithoutExp, v.maxLifetime(), v.node.LifetimeAt(c.iat)))
 	}
-	return a.claims.iat.Add(min(v.maxLifetime(), v.node.LifetimeAt(a.claims.iat)))
+	return c.iat.Add(min(v.maxLifetime(), v.node.LifetimeAt(c.iat)))
 }
 
-// recordExpiry returns until when the revocation of this one token must last. A refresh window may be raised later, or
-// be longer at another node. So the record of a token with a window lasts as long as any window could, which horizon
-// bounds. The result is the same for each repeat of a logout, unless the token has no time of issue.
+// recordExpiry returns until when the revocation of this one token must last. Without a refresh window, that is the
+// token's last possible expiry.
+//
+// A refresh window may be raised later, or be longer at another node. But no node refreshes a token beyond the
+// cluster's maximum lifetime (see latestExpiry), so the revocation of a token with a window lasts that long. Each
+// repeat of a logout gets the same result, unless the token has no time of issue.
 func (v *Verified) recordExpiry() time.Time {
 	if v.issuer == nil || v.refreshWindow() == 0 && !v.hasWindowElsewhere() {
 		return v.lastExpiry()
@@ -73,12 +80,13 @@ func (v *Verified) recordExpiry() time.Time {
 }
 
 // checkLifetime refuses a token that could outlive its own revocation.
-func (v *Verifier) checkLifetime(a *signedToken, r *verifyOptions, now rescind.Millis) error {
-	c, allowNoExp := &a.claims, a.issuer.AllowNoExp || r.relaxed.WithoutExp > 0
-	allowsLongLived := r.purpose.rules().allowsLongLived
+func (v *Verifier) checkLifetime(signed *signedToken, opts *verifyOptions, now rescind.Millis) error {
+	c, allowNoExp := &signed.claims, signed.issuer.AllowNoExp || opts.relaxed.WithoutExp > 0
+	allowsLongLived := opts.purpose.rules().allowsLongLived
 
-	// c.issued is derived from the issuer's settings, if the token has no iat or a backdated one.
-	isDatedTooLate := c.issued > v.latestIssue(now, r) && !allowsLongLived
+	// If the token has no iat, or a backdated one, c.issued comes from the issuer's settings: exp minus AccessLifetime
+	// or RefreshLifetime, or iat plus IssuedAtOffset. A result in the future shows that the setting is wrong.
+	isDatedTooLate := c.issued > v.latestIssue(now, opts) && !allowsLongLived
 
 	switch {
 	case c.exp == 0 && !allowNoExp:
@@ -87,19 +95,19 @@ func (v *Verifier) checkLifetime(a *signedToken, r *verifyOptions, now rescind.M
 	case c.exp == 0 && c.iat == 0:
 		return refuseClaim(ErrClaims, "time", "exp", "the token has neither an expiry nor an issue time",
 			"such a token would outlive every revocation; have the issuer add exp or iat, or set issued-at-claim")
-	case isDatedTooLate && c.iat == 0 && a.Type == TypeRefresh:
+	case isDatedTooLate && c.iat == 0 && signed.Type == TypeRefresh:
 		return refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
 			"set RefreshLifetime to the longest lifetime that the issuer gives a refresh token")
 	case isDatedTooLate && c.iat == 0:
 		return errLongerThanAccessLifetime
 	case isDatedTooLate && c.iat != c.issued:
 		return errNotBackdated
-	case c.exp.Add(a.refreshWindow()) > v.horizon(a, now, r):
+	case c.exp.Add(signed.refreshWindow()) > v.latestExpiry(signed, now, opts):
 		return refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
 			"the time from issue to exp, plus any refresh-window, must fit within tokens.max-lifetime")
 	case c.iat == 0 || c.exp == 0 || allowsLongLived:
 		return nil
-	case lastUse(a, r, now) > c.iat.Add(v.node.LifetimeAt(c.iat)+v.slack(r)):
+	case lastUse(signed, opts, now) > c.iat.Add(v.node.LifetimeAt(c.iat)+v.slack(opts)):
 		return errLongerThanFormerLifetime
 	}
 	return nil
@@ -109,18 +117,18 @@ func (v *Verifier) checkLifetime(a *signedToken, r *verifyOptions, now rescind.M
 // once for iat and again for exp sometimes issues a token that is a second too long.
 const maxSlack = 5 * time.Second
 
-// slack returns how far a token with iat may exceed a lifetime. Records outlast that lifetime by rescind.MaxLeeway, and
-// the slack takes only what the verifier's leeway leaves of that time. A logout allows the most, because another node
-// may have less leeway.
-func (v *Verifier) slack(r *verifyOptions) time.Duration {
-	if r.purpose.rules().allowsLongLived {
+// slack returns by how much a token with iat may exceed a maximum lifetime. A revocation outlasts that lifetime by
+// rescind.MaxLeeway, so the slack and the verifier's leeway together must fit into that time. A logout always gets
+// maxSlack, because a node with less leeway allows more slack, and may accept the token.
+func (v *Verifier) slack(opts *verifyOptions) time.Duration {
+	if opts.purpose.rules().allowsLongLived {
 		return maxSlack
 	}
 	return min(maxSlack, rescind.MaxLeeway-v.config.Leeway)
 }
 
-// LeewayEnd returns the time from which no leeway may excuse the expiry of t, because its revocation may be forgotten.
-// That is rescind.MaxLeeway after exp, or after the end of the maximum lifetime if t exceeds that.
+// LeewayEnd returns the time from which t must be refused whatever the caller's leeway, because a revocation of t may
+// have expired. That is rescind.MaxLeeway after exp, or after the end of the maximum lifetime if that comes first.
 func (pl Planner) LeewayEnd(t *Verified) time.Time {
 	expiry := t.Token.ExpiresAt
 	if t.hasIat {
@@ -131,13 +139,13 @@ func (pl Planner) LeewayEnd(t *Verified) time.Time {
 	return expiry.Add(rescind.MaxLeeway).Time()
 }
 
-// lastUse returns the expiry of a, or now if a is being refreshed after its expiry. The rest of the refresh window does
-// not count, because that window may have grown together with the lifetime.
-func lastUse(a *signedToken, r *verifyOptions, now rescind.Millis) rescind.Millis {
-	if r.purpose.rules().addsWindow {
-		return max(a.claims.exp, min(now, a.claims.exp.Add(a.refreshWindow())))
+// lastUse returns the token's exp, or now if the token is being refreshed within its refresh window. The unused rest of
+// the window does not count, because the window may have been raised together with the maximum lifetime.
+func lastUse(signed *signedToken, opts *verifyOptions, now rescind.Millis) rescind.Millis {
+	if opts.purpose.rules().addsWindow {
+		return max(signed.claims.exp, min(now, signed.claims.exp.Add(signed.refreshWindow())))
 	}
-	return a.claims.exp
+	return signed.claims.exp
 }
 
 var errLongerThanFormerLifetime = refuseClaim(ErrLifetime, "time", "exp",
@@ -145,8 +153,8 @@ var errLongerThanFormerLifetime = refuseClaim(ErrLifetime, "time", "exp",
 	"the lifetime was raised later, so the token may have outlived its logout; only at a first deployment, set "+
 		"store.empty-until to accept such tokens")
 
-// These two refusals mean that the issuer's settings date a token too late. The token is accepted once that date has
-// come, and a logout before then misses it.
+// These two refusals mean that a wrong AccessLifetime or IssuedAtOffset puts the token's time of issue in the future.
+// Once that time has come, the token is accepted, even if its user has logged out everywhere in between.
 var (
 	errLongerThanAccessLifetime = refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
 		"set access-lifetime to the longest lifetime that the issuer gives an access token")
@@ -155,27 +163,29 @@ var (
 )
 
 // latestIssue returns the latest time of issue that a token may have at now.
-func (v *Verifier) latestIssue(now rescind.Millis, r *verifyOptions) rescind.Millis {
-	return now.Add(max(v.config.Leeway, rescind.MaxClockSkew) + r.relaxed.Early)
+func (v *Verifier) latestIssue(now rescind.Millis, opts *verifyOptions) rescind.Millis {
+	return now.Add(max(v.config.Leeway, rescind.MaxClockSkew) + opts.relaxed.Early)
 }
 
-// horizon returns the latest time until which a may be used or refreshed. A token without iat
-// counts as issued now. A token that is to be revoked only has to expire before its revocation does,
-// because another node may accept a token that this node refuses.
-func (v *Verifier) horizon(a *signedToken, now rescind.Millis, r *verifyOptions) rescind.Millis {
-	iat, lifetime := a.claims.iat, v.maxLifetime()
-	if window := a.refreshWindow(); window > a.issuer.own.RefreshWindow && v.node.Has(nodeapi.IsFollower) {
+// latestExpiry returns the latest time that the token's exp plus its refresh window may reach. A token without iat
+// counts as issued now.
+//
+// For a logout, the limit is the cluster's lifetime instead of this verifier's, because another node may accept a token
+// that this node refuses. The token then only has to expire before its revocation does.
+func (v *Verifier) latestExpiry(signed *signedToken, now rescind.Millis, opts *verifyOptions) rescind.Millis {
+	iat, lifetime := signed.claims.iat, v.maxLifetime()
+	if window := signed.refreshWindow(); window > signed.issuer.own.RefreshWindow && v.node.Has(nodeapi.IsFollower) {
 		// A follower's own lifetime does not allow for a refresh window that it has inherited, so add that window.
 		lifetime = min(lifetime+window, v.node.ClusterLifetime())
 	}
 
-	switch allowsLongLived := r.purpose.rules().allowsLongLived; {
+	switch allowsLongLived := opts.purpose.rules().allowsLongLived; {
 	case allowsLongLived && iat == 0:
 		return now.Add(v.clusterLifetime())
 	case allowsLongLived:
-		return max(iat, now).Add(v.clusterLifetime() + v.slack(r))
+		return max(iat, now).Add(v.clusterLifetime() + v.slack(opts))
 	case iat == 0:
 		return now.Add(lifetime)
 	}
-	return iat.Add(lifetime + v.slack(r))
+	return iat.Add(lifetime + v.slack(opts))
 }

@@ -7,28 +7,30 @@ import (
 )
 
 // checkRevocation runs the steps of a check that consult the revocation list.
-func (v *Verifier) checkRevocation(a *signedToken, r *verifyOptions, now rescind.Millis) error {
-	if v.config.Checker == nil || r.purpose.rules().ignoresList {
+func (v *Verifier) checkRevocation(signed *signedToken, opts *verifyOptions, now rescind.Millis) error {
+	if v.config.Checker == nil || opts.purpose.rules().ignoresList {
 		return nil
 	}
 
 	// The staleness is read before the lookups, so that they see a list that is at least that fresh.
-	isFresh := v.freshWithin(r.maxStaleness)
+	isFresh := v.freshWithin(opts.maxStaleness)
 
-	if err := v.checkBanAhead(a, now); err != nil {
+	if err := v.checkSuspendedIfDatedAhead(signed, now); err != nil {
 		return err
 	}
-	if err := v.checkRecords(a, r); err != nil {
+	if err := v.checkRecords(signed, opts); err != nil {
 		return err
 	}
-	if err := a.checkRotation(r); err != nil {
+	if err := signed.checkRotation(opts); err != nil {
 		return err
 	}
 
 	switch {
-	case a.mustRefresh(v.config.Checker):
+	case signed.mustRefresh(v.config.Checker):
 		return errRefreshForced
-	case v.names.IsPending() && !v.names.AdmitsToken(): // The list may keep this issuer's records under another name.
+	case v.names.IsPending() && !v.names.AdmitsToken():
+		// The issuer settings are not known to match those that the list has recorded. The list may then hold this
+		// token's revocation under a name that was not looked up.
 		return VerdictError(rescind.Unknown)
 	case !isFresh:
 		return errStaleForRoute
@@ -36,65 +38,68 @@ func (v *Verifier) checkRevocation(a *signedToken, r *verifyOptions, now rescind
 	return nil
 }
 
-// checkBanAhead refuses a suspended user's token that is dated in the future. The record of a suspension covers only the
-// tokens that are dated up to its end, so checkRecords may miss such a token.
-func (v *Verifier) checkBanAhead(a *signedToken, now rescind.Millis) error {
-	if a.Token.IssuedAt > now && a.suspended(&v.node) {
+// checkSuspendedIfDatedAhead refuses a suspended user's token whose time of issue is in the future. A suspension
+// revokes only the tokens that are issued up to its end, so checkRecords would miss a token that is dated later.
+func (v *Verifier) checkSuspendedIfDatedAhead(signed *signedToken, now rescind.Millis) error {
+	if signed.Token.IssuedAt > now && signed.suspended(&v.node) {
 		return errSuspended
 	}
 	return nil
 }
 
 // checkRecords looks the token up under all its names. It fails closed: a verdict that it does not know is an error.
-func (v *Verifier) checkRecords(a *signedToken, r *verifyOptions) error {
+func (v *Verifier) checkRecords(signed *signedToken, opts *verifyOptions) error {
 	checker := v.config.Checker
-	if a.checker != nil {
-		checker = a.checker
+	if signed.checker != nil {
+		checker = signed.checker
 	}
 
-	switch verdict := askList(checker, &a.Verified); {
-	case verdict == rescind.Valid, verdict == rescind.Stale && r.acceptStale:
+	switch verdict := askList(checker, &signed.Verified); {
+	case verdict == rescind.Valid, verdict == rescind.Stale && opts.acceptStale:
 		return nil
-	case verdict == rescind.Revoked && a.suspended(&v.node):
+	case verdict == rescind.Revoked && signed.suspended(&v.node):
 		return errSuspended
-	case verdict == rescind.Revoked && a.displacedByLogin(v.config.Checker):
+	case verdict == rescind.Revoked && signed.displacedByLogin(v.config.Checker):
 		return errSignedInElsewhere
 	case verdict == rescind.Predated:
-		return v.predatedError(&a.Verified)
+		return v.predatedError(&signed.Verified)
 	default:
 		return VerdictError(verdict)
 	}
 }
 
 // checkRotation refuses a token that a rotation has retired.
-func (a *signedToken) checkRotation(r *verifyOptions) error {
-	// A browser still holds a retired refresh token if the response to its refresh was lost. Such a token is tolerated
-	// beside an access token: it grants nothing there, and the refresh route checks it again.
-	isLeftOver := r.purpose == forOtherToken && a.Type == TypeRefresh
+func (signed *signedToken) checkRotation(opts *verifyOptions) error {
+	// A browser still holds a retired refresh token if the response to its refresh was lost. A request may carry that
+	// token in addition to its access token, because it grants nothing there, and the refresh route checks it again.
+	isLeftOver := opts.purpose == forOtherToken && signed.Type == TypeRefresh
 
-	if !isLeftOver && !r.purpose.rules().allowsRetired && a.isRetired() {
+	if !isLeftOver && !opts.purpose.rules().allowsRetired && signed.isRetired() {
 		return errRetired
 	}
 	return nil
 }
 
-// askList returns the verdict of c on the token.
+// askList returns the verdict of c on the token, under all of the token's names.
 //
-// A token of a silent login is dated by its old auth_time, which may lie before the start of the list. Only its records
-// are judged by that date. Whether it predates the list is judged by its own time of issue.
+// It corrects one case. Token.IssuedAt may be an auth_time from before the revocation list was started, as after a
+// silent login with single sign-on. Revocations are compared with that auth_time, but the token predates the list only
+// if its own time of issue does.
 func askList(c Checker, v *Verified) rescind.Verdict {
 	verdict := checkNames(c, v)
-	mayRestOnStart := verdict == rescind.Predated || verdict == rescind.Unknown
-	if v.renewedAt == 0 || !mayRestOnStart {
+	isDatedByAuthTime := v.renewedAt != 0
+	mayPredateList := verdict == rescind.Predated || verdict == rescind.Unknown
+	if !isDatedByAuthTime || !mayPredateList {
 		return verdict
 	}
 
-	// The node's state is read before its records, so that a lookup that has missed a record never counts as fresh.
-	standing := c.Check(rescind.Token{IssuedAt: v.listedAt(), ExpiresAt: v.Token.ExpiresAt})
+	// A lookup without names yields only the state of the list, such as Stale or Predated. The names are looked up
+	// again after it, because a revocation may have arrived since the first lookup.
+	listState := c.Check(rescind.Token{IssuedAt: v.listedAt(), ExpiresAt: v.Token.ExpiresAt})
 	if checkNames(c, v) == rescind.Revoked {
 		return rescind.Revoked
 	}
-	return standing
+	return listState
 }
 
 // checkNames asks c about every name under which the token can be revoked.
@@ -112,7 +117,7 @@ func checkNames(c Checker, v *Verified) rescind.Verdict {
 	}
 	for name := range v.heldNames {
 		if name.label == successorLabel && name.Session == first.Session {
-			continue
+			continue // The first lookup has covered this name.
 		}
 		if verdict = checkers.Combine(verdict, v.verdictOf(c, &name.Token)); verdict == rescind.Revoked {
 			break

@@ -1,7 +1,7 @@
 package token
 
-// This file refuses the tokens that need a missing claim or a missing setting. One refusal names all that a token
-// needs, so that a team does not learn of one setting in each rollout.
+// This file refuses a token that lacks a claim which logouts depend on, or whose issuer has no audience configured.
+// The refusal lists all of these problems at once. Otherwise an operator would discover one more with each deployment.
 
 import (
 	"errors"
@@ -13,10 +13,10 @@ import (
 	"rescind/internal/base/problem"
 )
 
-// need is a reason to refuse a token that a setting would cure.
+// need describes one problem that a change of the settings, or of the issuer's tokens, would fix.
 type need struct {
 	check, claim, reason string
-	cure, guardCure      string // in the names of a settings file, and in those of guard.Config
+	cure, guardCure      string // the advice, worded for a settings file and for guard.Config
 }
 
 var (
@@ -41,7 +41,7 @@ var (
 		check: "claims", claim: "sid",
 		reason:    "the refresh token has no sid, so the logout of its access token would miss it",
 		cure:      "give all tokens of a login the same random sid, set session-claim, or add sid to allow-missing",
-		guardCure: `give all tokens of a login the same random sid, or add "sid" to guard.Config.AllowMissing`,
+		guardCure: `give all tokens of signed login the same random sid, or add "sid" to guard.Config.AllowMissing`,
 	}
 	needAudience = &need{
 		check: "audience", claim: "aud",
@@ -56,7 +56,7 @@ var (
 const adviceOfListStart = "the token counts as older than the revocation list; only at a first deployment, set " +
 	"store.empty-until (RESCIND_STORE_EMPTY_UNTIL) to a time after the rollout"
 
-// errNoClaim marks a token that lacks claims. refuseNeedy replaces it by a refusal that names them.
+// errNoClaim marks a token that lacks claims. refuseWithNeeds replaces it by a refusal that names them.
 var errNoClaim = refuse(ErrNotReady, "claims", "the token lacks a claim that a logout needs")
 
 // missingClaims returns a need for each claim that signed lacks and its issuer requires.
@@ -79,8 +79,9 @@ func (signed *signedToken) missingClaims() (needs []*need) {
 	return needs
 }
 
-// IsOfMachine reports whether v is an access token that names a client, and neither a session nor a user. Many issuers
-// repeat the client in sub, where Auth0 appends "@clients".
+// IsOfMachine reports whether v is a machine's access token, as from the client credentials grant: it names a client,
+// but neither a session nor a user. A sub that repeats the client ID names no user, even with the suffix "@clients"
+// that Auth0 appends.
 func (v *Verified) IsOfMachine() bool {
 	t := &v.Token
 	if t.ClientID == "" || t.Session != "" || v.Type == TypeRefresh {
@@ -92,61 +93,65 @@ func (v *Verified) IsOfMachine() bool {
 	return strings.TrimSuffix(t.Subject, "@clients") == t.ClientID
 }
 
-// checkAudienceIsSet refuses a token that has an audience, if the settings name none to compare it with.
-func (v *Verifier) checkAudienceIsSet(a *signedToken, r *verifyOptions, now rescind.Millis) error {
-	if len(a.issuer.Audience) > 0 || a.passesAudience(r) {
+// checkAudienceIsSet refuses a token that has aud if its issuer has no Audience to compare it with.
+func (v *Verifier) checkAudienceIsSet(signed *signedToken, opts *verifyOptions, now rescind.Millis) error {
+	if len(signed.issuer.Audience) > 0 || signed.passesAudience(opts) {
 		return nil
 	}
-	return v.refuseNeedy(a, append(a.missingClaims(), needAudience), v.findEnding(a, r, now))
+	return v.refuseWithNeeds(signed, append(signed.missingClaims(), needAudience), v.checkLists(signed, opts, now))
 }
 
-// checkNeededClaims refuses a token that lacks a claim which logouts need, or that VerifierConfig.Admit has refused.
-// Such a token can still log out, and can stand beside a request's own token.
-func (v *Verifier) checkNeededClaims(a *signedToken, r *verifyOptions, now rescind.Millis) error {
-	if a.refusal == nil || r.purpose.rules().ignoresList || r.purpose == forOtherToken {
+// checkNeededClaims refuses a token that lacks a claim which logouts need, or that VerifierConfig.Admit has refused. It
+// does not apply to a purpose that skips the revocation list, such as a logout, or to a request's second token.
+func (v *Verifier) checkNeededClaims(signed *signedToken, opts *verifyOptions, now rescind.Millis) error {
+	if signed.refusal == nil || opts.purpose.rules().ignoresList || opts.purpose == forOtherToken {
 		return nil
 	}
 
-	listed := v.checkNotEnded(a, r, now)
+	listErr := v.checkListsAndNoteClock(signed, opts, now)
 	switch {
-	case a.refusal == errNoClaim:
-		return v.refuseNeedy(a, a.missingClaims(), listed)
-	case listed != nil:
-		return listed
+	case signed.refusal == errNoClaim:
+		return v.refuseWithNeeds(signed, signed.missingClaims(), listErr)
+	case listErr != nil:
+		return listErr
 	}
-	return a.refusal
+	return signed.refusal
 }
 
-// refuseNeedy returns and logs the refusal of a token that has these needs. Its status is 503, because the client must
-// keep a token that a setting would cure. listed is the list's refusal, or nil. That refusal prevails if the token has
-// certainly ended, because the client must then log in again.
-func (v *Verifier) refuseNeedy(a *signedToken, needs []*need, listed error) error {
-	isInDoubt := !isRefusal(listed) || !a.hasIat && v.restsOnDate(a, listed)
-	if !isInDoubt && !errors.Is(listed, ErrPredated) {
-		return listed
+// refuseWithNeeds returns the error for a token that has these needs. listErr is the result of checkLists.
+//
+// If the token is certainly revoked, the error is listErr, because the client must log in again whatever the settings
+// say. If the token certainly predates the list, the error is listErr with advice on the needs. Otherwise the error
+// matches ErrNotReady (503), so that the client keeps a token that the right settings would accept. The last two errors
+// are logged.
+func (v *Verifier) refuseWithNeeds(signed *signedToken, needs []*need, listErr error) error {
+	// Without iat the time of issue is only an estimate, so a refusal that depends on that time is not certain.
+	isCertain := isRefusal(listErr) && (signed.hasIat || !v.isRefusedOnlyByDate(signed, listErr))
+	if isCertain && !errors.Is(listErr, ErrPredated) {
+		return listErr
 	}
 
 	reason, advice := v.describeNeeds(needs)
 	refusal := &Error{Check: needs[0].check, Claim: needs[0].claim, Reason: reason, Advice: advice, Err: ErrNotReady}
-	if predated, ok := errors.AsType[*Error](listed); ok && !isInDoubt {
+	if predated, ok := errors.AsType[*Error](listErr); ok && isCertain {
 		refusal = new(*predated)
 		refusal.Advice = adviceOfListStart + problem.Also + reason + "; " + advice
-	} else if v.isBeforeListStart(a) {
+	} else if v.isBeforeListStart(signed) {
 		refusal.Advice += problem.Also + adviceOfListStart
 	}
 
-	v.reportNeeds(a, refusal)
+	v.reportNeeds(signed, refusal)
 	return refusal
 }
 
-// withNeeds returns err, the refusal of a token's lifetime, with advice on all else that the token needs.
-func (v *Verifier) withNeeds(err error, a *signedToken, r *verifyOptions) error {
-	if r.purpose.rules().ignoresList { // A logout takes a token that lacks claims.
+// withNeeds returns err, an error from checkLifetime, with added advice on the token's other problems.
+func (v *Verifier) withNeeds(err error, signed *signedToken, opts *verifyOptions) error {
+	if opts.purpose.rules().ignoresList { // A logout takes a token that lacks claims.
 		return err
 	}
 
-	needs := a.missingClaims()
-	if !a.passesAudience(r) {
+	needs := signed.missingClaims()
+	if !signed.passesAudience(opts) {
 		needs = append(needs, needAudience)
 	}
 
@@ -155,7 +160,7 @@ func (v *Verifier) withNeeds(err error, a *signedToken, r *verifyOptions) error 
 		reason, advice := v.describeNeeds(needs)
 		more += problem.Also + reason + "; " + advice
 	}
-	if v.isBeforeListStart(a) {
+	if v.isBeforeListStart(signed) {
 		more += problem.Also + adviceOfListStart
 	}
 
@@ -183,17 +188,19 @@ func (v *Verifier) describeNeeds(needs []*need) (reason, advice string) {
 	return strings.Join(reasons, "; "), strings.Join(cures, problem.Also)
 }
 
-func (v *Verifier) isBeforeListStart(a *signedToken) bool {
+// isBeforeListStart reports whether the token counts as issued before the revocation list was started.
+func (v *Verifier) isBeforeListStart(signed *signedToken) bool {
 	checker := v.config.Checker
-	return checker != nil && checker.Check(rescind.Token{IssuedAt: a.listedAt()}) == rescind.Predated
+	return checker != nil && checker.Check(rescind.Token{IssuedAt: signed.listedAt()}) == rescind.Predated
 }
 
-// restsOnDate reports whether the list refuses a only because of its time of issue.
-func (v *Verifier) restsOnDate(a *signedToken, listed error) bool {
-	if listed != errRevoked {
-		return errors.Is(listed, ErrPredated)
+// isRefusedOnlyByDate reports whether listErr depends on the token's time of issue. That is so if the token predates
+// the list, or if it is no longer revoked once its subject is left out, as after a "log out everywhere".
+func (v *Verifier) isRefusedOnlyByDate(signed *signedToken, listErr error) bool {
+	if listErr != errRevoked {
+		return errors.Is(listErr, ErrPredated)
 	}
-	withoutUser := a.Token
+	withoutUser := signed.Token
 	withoutUser.Subject = ""
-	return a.verdictOf(v.config.Checker, &withoutUser) != rescind.Revoked
+	return signed.verdictOf(v.config.Checker, &withoutUser) != rescind.Revoked
 }

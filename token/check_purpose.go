@@ -11,11 +11,11 @@ type purpose uint8
 const (
 	forRequest    purpose = iota // A request wants access.
 	forRefresh                   // A client wants new tokens.
-	forRotation                  // Guard.Rotate retires the token, and recognizes a repeat itself.
+	forRotation                  // Guard.Rotate is about to retire the token, and itself detects a second use.
 	forStream                    // A GET that has passed its check is still running.
-	forOtherToken                // A request carries the token beside its own, and must fail if the token is revoked.
-	forOneTimeUse                // Consume is about to use the token, and asks the list itself.
-	forTrial                     // Package sessions tries its settings on a token that nobody gets.
+	forOtherToken                // A request carries this token as a second one, and must fail if it is revoked.
+	forOneTimeUse                // Consume is about to use the token, and does its own revocation check.
+	forTrial                     // Package sessions tests its settings with a token that no client receives.
 	forInspection                // The token is described or explained, and grants nothing.
 	forLogout                    // The token authorizes a revocation.
 	forStatusOnly                // A logout asks whether a status list has already ended the token.
@@ -42,7 +42,7 @@ var rulesFor = [...]rules{
 	forRotation: {needsRefreshable: true, addsWindow: true, allowsRetired: true},
 	forStream:   {allowsRetired: true},
 
-	// Every token that some route could accept must reach the list.
+	// These rules are lenient, so that every token that some route could accept reaches the revocation check.
 	forOtherToken: {
 		otherTypes: []string{TypeRefresh, TypeOneTime}, addsWindow: true, ignoresAudience: true, ignoresBinding: true,
 	},
@@ -65,7 +65,7 @@ const (
 	bindingElsewhere                     // Another service does, or the application's own parser.
 )
 
-// checkTerms holds what a route has chosen. Every Verified keeps them, so that a stream can repeat its check.
+// checkTerms holds the options that a route chooses. A Verified keeps them, so that a stream can repeat the same check.
 type checkTerms struct {
 	maxStaleness time.Duration // 0 means that only the node's policy applies.
 	acceptStale  bool
@@ -85,6 +85,6 @@ type verifyOptions struct {
 }
 
 // acceptsOtherType reports whether tokens of a type other than access tokens pass.
-func (r *verifyOptions) acceptsOtherType(typ string) bool {
-	return slices.Contains(r.purpose.rules().otherTypes, typ) || slices.Contains(r.relaxed.Types, typ)
+func (opts *verifyOptions) acceptsOtherType(typ string) bool {
+	return slices.Contains(opts.purpose.rules().otherTypes, typ) || slices.Contains(opts.relaxed.Types, typ)
 }

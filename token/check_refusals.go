@@ -23,7 +23,7 @@ func (v *Verified) suspended(checker *nodeapi.Adapter) bool {
 	return false
 }
 
-// revokedError returns the error for the token, which checker has refused.
+// revokedError returns the error for a token that checker has found revoked: errSuspended or errRevoked.
 func (v *Verified) revokedError(checker *nodeapi.Adapter) error {
 	if v.suspended(checker) {
 		return errSuspended
@@ -40,15 +40,17 @@ func (f Finding) suspendedUntil(checker *nodeapi.Adapter) time.Time {
 	return until
 }
 
-// errPredatedNoIat may refuse a token from a new login, because the token's time of issue is only an estimate.
+// errPredatedNoIat is errPredated for a token without iat. Its time of issue is only an estimate, so even a token from
+// a new login may get this error.
 var errPredatedNoIat = refuseClaim(ErrPredated, "revocation", "iat",
 	"the token has no iat, so it counts as issued before the revocation list was started; log in again",
 	"add iat to the tokens; without it, a token from a new login can be refused too")
 
-// logNoIatEvery limits a warning whose cause clients can repeat at will.
+// logNoIatEvery is the shortest interval between two warnings of errPredatedNoIat, which clients can cause at will.
 const logNoIatEvery = time.Minute
 
-// lateEmptyUntil covers both causes, because a verifier does not know its node's settings.
+// lateEmptyUntil is the advice for tokens that predate the list. It names both possible causes, because a verifier does
+// not know its node's settings.
 const lateEmptyUntil = "store.empty-until (RESCIND_STORE_EMPTY_UNTIL) is not set, or its time had passed when the " +
 	"list started; only for a first deployment, set it to a future time, and restart one replica"
 

@@ -1,24 +1,23 @@
 package token
 
-// This file turns a library's token into the canonical one. The settings of TrustedIssuer that describe an issuer's
-// claims are applied here, once for each token, so that the rest of the verifier sees only standard claims.
+// Many JWT libraries depart from the standard claims, and settings of TrustedIssuer describe how. This file applies
+// those settings once for each token, so that the rest of the verifier sees only standard claims.
 // names.go applies the settings that name the session, subject and client.
 
 import (
 	"encoding/json/jsontext"
 	"slices"
 	"strconv"
-	"time"
 
 	"rescind"
 	"rescind/token/internal/jws"
 	"rescind/token/internal/strict"
 )
 
-// canonicalize rewrites c, the claims of a token that t has signed. typ is the type in the token's header.
+// canonicalize sets the type and the time of issue in c, by the settings of t. typ is the type in the token's header.
 func (t *trusted) canonicalize(c *claims, typ string, payload jsontext.Value) error {
 	t.classify(c, typ, payload)
-	return t.date(c, payload)
+	return t.setIssued(c, payload)
 }
 
 // admitForms refuses claims in non-standard forms that the settings of t do not allow. t is nil if no trusted issuer
@@ -39,8 +38,9 @@ func (t *trusted) admitForms(c *jws.Claims) error {
 	return nil
 }
 
-// ignores reports whether the claim name of c has no say under the settings of t. Its value then refuses no token.
-// Package jws must list each such claim as ignorable. Its readers of cnf and status refuse no well-formed value.
+// ignores reports whether the settings of t make the claim with this name irrelevant, so that an invalid value does not
+// refuse the token. Package jws must list each of these claims as ignorable. cnf and status need no case, because jws
+// accepts any well-formed JSON for them.
 func (t *trusted) ignores(name string, c *jws.Claims) bool {
 	switch name {
 	case "auth_time":
@@ -55,8 +55,9 @@ func (t *trusted) ignores(name string, c *jws.Claims) bool {
 	return false
 }
 
-// addUnreadName also looks v up by its content if c has an ignored claim that is unreadable. For such a token that the
-// application has verified, releases 0.14 and 0.15 have stored the logout under that name.
+// addUnreadName adds a lookup by the digest of the token's content, if the token has an ignored claim with an
+// unreadable value. When the application had verified such a token, releases 0.14 and 0.15 stored its logout under that
+// digest.
 func (v *Verified) addUnreadName(parts jws.Compact, c *claims) {
 	if !slices.ContainsFunc(c.Flawed, func(f jws.FlawedClaim) bool { return !f.Flaw.Tolerable }) {
 		return
@@ -80,8 +81,8 @@ func (t *trusted) identifierAt(payload jsontext.Value, path string) (string, err
 		return "", nil
 	}
 	name, flaw := strict.Identifier(value)
-	_, notInt64 := strconv.ParseInt(string(value), 10, 64)
-	if t.tolerates(flaw) || notInt64 == nil {
+	_, err := strconv.ParseInt(string(value), 10, 64)
+	if isInt64 := err == nil; isInt64 || t.tolerates(flaw) {
 		return name, nil
 	}
 	return "", jws.RefuseValue(path, "a claim that names the session, subject or client", flaw)
@@ -91,68 +92,3 @@ func (t *trusted) identifierAt(payload jsontext.Value, path string) (string, err
 func (t *trusted) tolerates(flaw *strict.Flaw) bool {
 	return flaw == nil || flaw.Tolerable && t.LenientClaims
 }
-
-// date sets c.issued, the time of issue that revocations compare with.
-func (t *trusted) date(c *claims, payload jsontext.Value) error {
-	if value := t.issuedAtValue(payload); value != nil {
-		at, flaw := strict.ClaimTime(value)
-		if !t.tolerates(flaw) {
-			return jws.RefuseValue(t.IssuedAtClaim, "the claim with the time of issue", flaw)
-		}
-		if at != 0 && (c.Iat == 0 || at < c.Iat) { // the earlier time, so that the setting revives no token
-			c.Iat, c.isIatRenamed = at, true
-		}
-	}
-	isAccess := slices.Contains(t.types, c.typ)
-	switch c.issued = c.Iat; {
-	case c.Iat != 0 && c.Login != 0: // Package sessions does not backdate its tokens.
-	case c.Iat != 0 && (isAccess || c.typ == TypeRefresh):
-		c.issued = c.Iat.Add(t.IssuedAtOffset)
-	case c.Iat == 0 && c.Exp != 0 && isAccess && t.AccessLifetime != 0:
-		c.issued = max(c.Exp.Add(-t.AccessLifetime), 0)
-	case c.Iat == 0 && c.Exp != 0 && c.typ == TypeRefresh && t.RefreshLifetime != 0:
-		c.issued = max(c.Exp.Add(-t.RefreshLifetime), 0)
-	}
-	return nil
-}
-
-func (t *trusted) issuedAtValue(payload jsontext.Value) jsontext.Value {
-	if t.IssuedAtClaim == "" {
-		return nil
-	}
-	return strict.FindClaim(payload, t.IssuedAtClaim)
-}
-
-// latest returns the last moment at which a token with this iat may have been issued, given that the issuer rounds
-// iat down to IssuedAtPrecision.
-func (t *trusted) latest(iat rescind.Millis) rescind.Millis {
-	unit := rescind.Millis(t.IssuedAtPrecision / time.Millisecond)
-	if unit <= 1 || iat == 0 || iat%unit != 0 {
-		return iat
-	}
-	return iat + unit - 1
-}
-
-// The code below dates a token by its auth_time. Revocations are compared with that date, and the start time of the
-// list with the token's own time of issue.
-
-// dateByAuthTime moves Token.IssuedAt back to the login, if the claims c state an earlier one.
-func (v *Verified) dateByAuthTime(c *claims, t *trusted) {
-	isOfSessions := c.Login != 0 && c.Iat != 0 // dateByLogin has a more precise time.
-	if c.AuthTime == 0 || t.IgnoreAuthTime || isOfSessions {
-		return
-	}
-
-	login := t.latest(max(c.AuthTime, c.SessionIssued))
-	if t.IssuedAtPrecision == time.Millisecond && !t.AuthTime && login%1000 == 0 {
-		// Such an issuer has promised milliseconds only for iat, and its logouts do not wait for the next second.
-		login = login.Add(time.Second - time.Millisecond)
-	}
-	if login < v.Token.IssuedAt {
-		v.Token.IssuedAt, v.renewedAt = login, v.Token.IssuedAt
-	}
-}
-
-// listedAt returns the time to compare with the start time of the list. A silent login keeps an auth_time from before
-// that start, and would otherwise be refused again and again.
-func (v *Verified) listedAt() rescind.Millis { return max(v.Token.IssuedAt, v.renewedAt) }

@@ -17,18 +17,19 @@ func (t *trusted) classify(c *claims, typ string, payload jsontext.Value) {
 }
 
 // typeOf returns the type of a token, and the claim that decides it. The claim is "" if the header decides.
-func (t *trusted) typeOf(m *jws.Marks, typ string, payload jsontext.Value) (kind, claim string) {
+func (t *trusted) typeOf(marks *jws.Marks, typ string, payload jsontext.Value) (kind, claim string) {
 	isAccess := slices.Contains(t.types, typ)
-	vague := typ == "" || typ == TypeJWT
+	isGeneric := typ == "" || typ == TypeJWT // The header does not say what the token is for.
 	switch {
 	case !isAccess && strict.IsRefresh(typ):
 		return TypeRefresh, ""
-	case m.Logout != "" && vague:
-		return TypeLogout, m.Logout
-	case m.Refresh != "" && (vague || isAccess && t.Keys == nil):
-		// With Keys the issuer is ours. Its header is always right, whatever claims an application adds.
-		return TypeRefresh, m.Refresh
-	case !isAccess && !vague:
+	case marks.Logout != "" && isGeneric:
+		return TypeLogout, marks.Logout
+	case marks.Refresh != "" && (isGeneric || isAccess && t.Keys == nil):
+		// A claim overrides a specific header too, unless the issuer runs in this process (Keys is set). That issuer's
+		// header is always right, whatever claims the application adds.
+		return TypeRefresh, marks.Refresh
+	case !isAccess && !isGeneric:
 		return typ, ""
 	}
 	for _, refused := range t.RefuseClaims {
@@ -36,8 +37,8 @@ func (t *trusted) typeOf(m *jws.Marks, typ string, payload jsontext.Value) (kind
 			return typeRefused, refused
 		}
 	}
-	if m.ID != "" && vague && !t.AllowIDTokens {
-		return typeID, m.ID
+	if marks.ID != "" && isGeneric && !t.AllowIDTokens {
+		return typeID, marks.ID
 	}
 	for _, required := range t.RequireClaims {
 		if isAccess && !hasClaim(payload, required) {
@@ -47,8 +48,8 @@ func (t *trusted) typeOf(m *jws.Marks, typ string, payload jsontext.Value) (kind
 	return typ, ""
 }
 
-// hasClaim reports whether payload has what entry names: a path, path:value, or any of several that "or" joins. Paths
-// and values may contain colons, so each colon is tried as the separator.
+// hasClaim reports whether payload matches an entry of RequireClaims or RefuseClaims. An entry is a path, a path:value,
+// or several of those joined by "or". Paths and values may contain colons, so each colon is tried as the separator.
 func hasClaim(payload jsontext.Value, entry string) bool {
 	if findNamed(payload, entry) != nil {
 		return true
@@ -63,8 +64,8 @@ func hasClaim(payload jsontext.Value, entry string) bool {
 	return false
 }
 
-// findNamed returns the claim at the path that a setting names, or the first of several paths that "or" joins. It
-// returns nil if those claims are absent or null.
+// findNamed returns the value of the claim that a setting names. paths is one path, or several joined by "or". The
+// first claim that is present and not null wins. If there is none, the result is nil.
 func findNamed(payload jsontext.Value, paths string) jsontext.Value {
 	for path := range preset.Alternatives(paths) {
 		if value := strict.FindClaim(payload, path); value != nil && value.Kind() != jsontext.KindNull {

@@ -2,13 +2,8 @@ package token
 
 import (
 	"crypto"
-	"encoding/json"
-	"encoding/xml"
-	"fmt"
 	"log/slog"
 	"net/http"
-	"reflect"
-	"strings"
 	"time"
 
 	"rescind/internal/base/defaults"
@@ -188,9 +183,9 @@ type TrustedIssuer struct {
 	// of them is refused with ErrType, whatever else allows it. Use it if only the other tokens have a mark.
 	RefuseClaims []string `json:"refuse-claims" yaml:"refuse-claims"`
 
-	// RefuseMissing lists those of "sub", "iat", "sid" and "refresh iat" without which checks refuse a token with
-	// ErrNotReady. "iat" concerns only access tokens. A guard derives the list from its Config.AllowMissing, which has
-	// the rules, and 'rescind serve' derives it from allow-missing.
+	// RefuseMissing lists the claims that a token must have, out of "sub", "iat" (in access tokens), "refresh iat" and
+	// "sid" (both in refresh tokens). Checks refuse a token that lacks one with ErrNotReady. A guard derives the list
+	// from its Config.AllowMissing, which has the rules, and 'rescind serve' derives it from allow-missing.
 	RefuseMissing []string `json:"-" yaml:"-"`
 
 	// AllowIDTokens accepts tokens that look like ID tokens: those with nonce, at_hash or c_hash, and those whose typ
@@ -208,8 +203,10 @@ type TrustedIssuer struct {
 	IssuedAtOffset time.Duration `json:"issued-at-offset" yaml:"issued-at-offset"`
 
 	// AccessLifetime dates access tokens that have no time of issue: they count as issued this long before their exp.
-	// Without it, "log out everywhere" also refuses all later tokens, until the revocation expires. It must be the
-	// issuer's longest lifetime. A token whose exp lies further ahead is refused, and would look new near its end.
+	// Without it, "log out everywhere" also refuses all later tokens, until the revocation expires.
+	//
+	// It must be the longest lifetime that the issuer gives an access token. A token that lives longer is refused at
+	// first. Later it is accepted and counts as newer than it is, so a logout can miss it.
 	AccessLifetime time.Duration `json:"access-lifetime" yaml:"access-lifetime"`
 
 	// RefreshLifetime is AccessLifetime for refresh tokens. If it is 0, a guard derives it from its Lifetime.
@@ -281,16 +278,18 @@ type TrustedIssuer struct {
 	// [StatusReference.Key].
 	PublishedLists []string `json:"-" yaml:"-"`
 
-	// Revocations are compared with a token's auth_time, if it has one that is earlier than its iat. "Log out everywhere"
-	// then also ends a session that is being refreshed. Only iat is compared with the start time of the list.
+	// IgnoreAuthTime makes the verifier ignore auth_time, as "auth-time: false" does in a settings file. Set it if a
+	// new login can keep the old auth_time, as a silent login with single sign-on does. Such a login would otherwise
+	// stay refused after a logout.
 	//
-	// IgnoreAuthTime turns that off, as "auth-time: false" does in a settings file. Set it if a login can keep the old
-	// auth_time, as a silent login with single sign-on does. That login would stay refused after a logout.
+	// By default, revocations are compared with a token's auth_time if that is earlier than its iat. "Log out
+	// everywhere" then also ends a session that is being refreshed. The start time of the revocation list is always
+	// compared with iat.
 	IgnoreAuthTime bool `json:"-" yaml:"-"`
 
-	// AuthTime states that auth_time counts. A provider's Preset whose tokens have that claim needs either AuthTime or
-	// IgnoreAuthTime. Also set AuthTime for the tokens of package issuer, which can end a user's other sessions. The
-	// logout of a user then takes a second record.
+	// AuthTime confirms that revocations are compared with auth_time; see IgnoreAuthTime. If the tokens of a provider's
+	// Preset have that claim, one of the two fields must be set. Also set AuthTime for the tokens of package issuer,
+	// which can end a user's other sessions. With AuthTime, the logout of a user stores a second record.
 	AuthTime bool `json:"auth-time" yaml:"auth-time"`
 }
 
@@ -375,8 +374,8 @@ type VerifierConfig struct {
 	// hints about the tokens that the application mints. Only package guard sets it.
 	Guard *GuardConfig
 
-	// Admit, if not nil, returns the application's reason to refuse an access token that would otherwise pass, or nil.
-	// The result is cached with the token, and logouts ignore it.
+	// Admit, if not nil, lets the application refuse an access token that would otherwise pass. It returns the reason,
+	// or nil to accept the token. The result is cached with the token, and logouts ignore it.
 	Admit func(*Verified) error
 
 	// Routes holds the defaults of [Middleware] and of the interceptors of package tokengrpc.
@@ -423,39 +422,4 @@ func (c *VerifierConfig) signatureCacheSize() int {
 // remote returns the settings for fetching key sets.
 func (c *VerifierConfig) remote() jwks.RemoteConfig {
 	return jwks.RemoteConfig{Client: c.HTTPClient, Leeway: c.Leeway, Now: c.Now, Logger: c.Logger}
-}
-
-// MarshalJSON encodes the settings that a file can hold. It returns an error if c has a field that only Go can set,
-// such as a secret, or a URL that may hold a key. JSON reaches logs, and must not lose a field in silence.
-func (c TrustedIssuer) MarshalJSON() ([]byte, error) {
-	if name := c.fieldWithoutJSON(); name != "" {
-		return nil, fmt.Errorf("token: JSON cannot carry this TrustedIssuer.%s; clear it in a copy, and set it again after "+
-			"decoding", name)
-	}
-
-	type fields TrustedIssuer // This type has no MarshalJSON.
-	return json.Marshal(fields(c))
-}
-
-// MarshalXML refuses the same values as MarshalJSON.
-func (c TrustedIssuer) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
-	if name := c.fieldWithoutJSON(); name != "" {
-		return fmt.Errorf("token: XML cannot carry this TrustedIssuer.%s; clear it in a copy", name)
-	}
-
-	type fields TrustedIssuer // This type has no MarshalXML.
-	return e.EncodeElement(fields(c), start)
-}
-
-// fieldWithoutJSON returns the name of a field that JSON would lose or must not show, or "".
-func (c TrustedIssuer) fieldWithoutJSON() string {
-	for field, value := range reflect.ValueOf(c).Fields() {
-		isEmpty := value.IsZero() || value.Kind() == reflect.Slice && value.Len() == 0
-		isLost := field.Tag.Get("json") == "-" && !isEmpty
-		hasLoginOrQuery := strings.HasSuffix(field.Name, "URL") && strings.ContainsAny(value.String(), "@?")
-		if isLost || hasLoginOrQuery {
-			return field.Name
-		}
-	}
-	return ""
 }

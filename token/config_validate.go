@@ -55,80 +55,6 @@ func (c VerifierConfig) withDefaults(node *nodeapi.Adapter) (VerifierConfig, err
 	return c, nil
 }
 
-// WithPreset returns c with the fields that its Preset fills in, and without the Preset. A Verifier does this itself.
-// Call WithPreset to turn off what a preset turns on: change the result, and pass that to the Verifier.
-func (c TrustedIssuer) WithPreset() (TrustedIssuer, error) {
-	if c.Preset == "" {
-		return c, nil
-	}
-	p, err := preset.Find(c.Preset)
-	if err != nil {
-		return c, err
-	}
-	if err := c.checkChoices(p); err != nil {
-		return c, err
-	}
-	c.Preset = ""
-	f, secret := p.Fields, len(c.HS256Secret) > 0 || c.HS256SecretFile != ""
-	if len(c.Algorithms) == 0 && (!c.AllowUnsignedJWE || c.countSources() > 0) {
-		c.Algorithms = f.Algorithms(secret)
-	}
-	if secret {
-		setDefault(&c.HS256SecretEncoding, f.HS256SecretEncoding)
-		setDefault(&c.AllowShortSecret, f.AllowShortSecret)
-	}
-	if c.IssuerAliases == nil {
-		c.IssuerAliases = f.Aliases(c.Issuer)
-	}
-	if c.RequireClaims == nil {
-		c.RequireClaims = f.RequireClaims
-	}
-	if c.RefuseClaims == nil {
-		c.RefuseClaims = f.RefuseClaims
-	}
-	setDefault(&c.AllowNoIss, f.AllowNoIss)
-	setDefault(&c.SubjectClaim, f.SubjectClaim)
-	setDefault(&c.SubjectPrefixClaim, f.SubjectPrefixClaim)
-	setDefault(&c.SessionClaim, f.SessionClaim)
-	setDefault(&c.ClientClaim, f.ClientClaim)
-	setDefault(&c.LenientClaims, f.LenientClaims)
-	setDefault(&c.AllowNoExp, f.AllowNoExp)
-	setDefault(&c.IssuedAtClaim, f.IssuedAtClaim)
-	setDefault(&c.IssuedAtOffset, f.IssuedAtOffset)
-	setDefault(&c.AccessLifetime, f.AccessLifetime)
-	setDefault(&c.RefreshWindow, f.RefreshWindow)
-	return c, nil
-}
-
-// checkChoices returns an error if the tokens of p need a setting that has no safe default.
-func (c TrustedIssuer) checkChoices(p preset.Preset) error {
-	var open []string
-	if p.HasAudience && len(c.Audience) == 0 && !c.AllowAnyAudience {
-		open = append(open, "aud, so set audience to that of your API, or set allow-any-audience (in Go, Audience or "+
-			"AllowAnyAudience)")
-	}
-	if p.HasAuthTime && !c.AuthTime && !c.IgnoreAuthTime {
-		open = append(open, "auth_time, which a silent login keeps, so set auth-time to true if users must "+
-			"authenticate again after a logout, or else to false (in Go, AuthTime or IgnoreAuthTime)")
-	}
-	if len(open) == 0 || c.EventsOnly {
-		return nil
-	}
-	return fmt.Errorf("the tokens of %s have %s", p.Title, strings.Join(open, "; they also have "))
-}
-
-// beside returns c, adjusted for the other entries with which it is configured. An Amazon Cognito pool has two issuer
-// URLs, and the preset makes each an alias of the other. If the other URL has an entry of its own, its tokens and
-// revocations stay with that entry.
-func (c TrustedIssuer) beside(entries []TrustedIssuer) TrustedIssuer {
-	other := preset.OtherCognitoURL(c.Issuer)
-	if other != "" && slices.ContainsFunc(entries, func(entry TrustedIssuer) bool { return entry.Issuer == other }) {
-		aliases := append([]string{}, c.IssuerAliases...) // not nil, so that the preset adds none
-		c.IssuerAliases = slices.DeleteFunc(aliases, func(alias string) bool { return alias == other })
-	}
-	return c
-}
-
 // owned returns a deep copy of list. A caller's strings may point into a buffer that is reused, as the request strings
 // of some web frameworks do.
 func owned(list []string) []string {
@@ -245,33 +171,37 @@ func (c TrustedIssuer) countSources() (sources int) {
 	return sources
 }
 
+// validateSource reports what is wrong with the source of the issuer's keys, or with a setting that depends on it.
 func (c TrustedIssuer) validateSource() error {
-	secret := len(c.HS256Secret) > 0 || c.HS256SecretFile != ""
+	hasSecret := len(c.HS256Secret) > 0 || c.HS256SecretFile != ""
 	sources := c.countSources()
+	moreSecrets := len(c.HS256MoreSecrets) + len(c.HS256MoreSecretFiles) + len(c.OtherSecrets) + len(c.RefreshSecrets)
+	discoversKeys := sources == 0 && !c.signsNothing()
+
 	switch {
 	case c.Keys != nil && c.Keys.Public() == nil:
 		return errors.New("no Keys; make them with package signing")
 	case sources > 1:
 		return errors.New("set at most one source of keys: " + keySources)
-	case !secret && len(c.HS256MoreSecrets)+len(c.HS256MoreSecretFiles)+len(c.OtherSecrets)+len(c.RefreshSecrets) > 0:
+	case !hasSecret && moreSecrets > 0:
 		return errors.New("further secrets need a main one; set hs256-secret-file or, in code, HS256Secret")
-	case c.AllowAnyIss && !secret:
+	case c.AllowAnyIss && !hasSecret:
 		return errors.New("an issuer with AllowAnyIss needs an HMAC secret; list the values of iss in IssuerAliases")
 	case c.AllowUnsignedJWE && !slices.ContainsFunc(c.DecryptionKeys, jwe.Key.IsDirect):
 		return errors.New("allow-unsigned-jwe needs a key with alg dir in decryption-keys-file or, in code, DecryptionKeys")
 	case c.signsNothing() && sources > 0:
 		return errors.New("algorithms: name those that the issuer signs with, or remove its source of keys")
-	case sources == 0 && !c.signsNothing() && netpolicy.CheckURL(c.Issuer) != nil:
+	case discoversKeys && netpolicy.CheckURL(c.Issuer) != nil:
 		return errors.New("the issuer is not an https URL, so its keys cannot be discovered; " +
 			"name a source of keys: " + keySources)
 	}
 	for _, alias := range c.IssuerAliases {
-		if err := validateAlias(alias, sources == 0 && !c.signsNothing() || c.JWKSURL != ""); err != nil {
+		if err := validateAlias(alias, discoversKeys || c.JWKSURL != ""); err != nil {
 			return fmt.Errorf("issuer-aliases: %.80q: %w", alias, err)
 		}
 	}
 	for _, a := range c.Algorithms {
-		if strings.HasPrefix(a, "HS") != secret {
+		if strings.HasPrefix(a, "HS") != hasSecret {
 			return errors.New("algorithms: HS256, HS384 and HS512 go with a secret, and only with one")
 		}
 	}

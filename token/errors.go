@@ -86,7 +86,8 @@ var (
 	errStale    = problem.RefusedStale
 )
 
-// These are the refusals of a node that is in touch, but misses the limit of Freshness.MaxStaleness.
+// These errors mean that the node is fresh enough for its own policy, or the check accepts a stale node, but the node
+// may lag by more than Freshness.MaxStaleness.
 var (
 	errStaleForRoute = refuse(ErrStale, "revocation",
 		"this node may lag by more than the route's MaxStaleness; relax that limit, or repair the node's connections")
@@ -134,7 +135,7 @@ func Challenge(err error, realm string) string { return problem.Challenge(proble
 
 // WriteError writes the response for err, which must not be nil: its [Status], its [Challenge], a problem+json
 // body, and Retry-After if a retry may succeed. The response is for an end user: it says what has happened, and names
-// no setting and no server. So log err too, whose text has the cure.
+// no setting and no server. So log err too, because its text says how to fix the problem.
 func WriteError(w http.ResponseWriter, err error, realm string) { problem.WriteToUser(w, err, realm) }
 
 // Reason returns a short explanation of why a token was rejected. Like [WriteError], it suits an end user. The text

@@ -13,9 +13,9 @@ import (
 	"rescind/token/internal/jws"
 )
 
-// Inherit makes a follower's verifier judge the tokens of each entry by complete(entry), also after SetIssuers.
-// complete may change only the settings that read a token's claims, and the names of a guard that has none of its own.
-// It must not block.
+// Inherit makes a follower's verifier use complete(issuer) in place of each configured issuer, now and after every
+// SetIssuers. complete adds the parent's settings. It may change only the settings that describe a token's claims, and
+// the issuer name and aliases of a guard that has configured none. It must not block.
 func (v *Verifier) Inherit(complete func(TrustedIssuer) TrustedIssuer) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -27,10 +27,11 @@ func (v *Verifier) Inherit(complete func(TrustedIssuer) TrustedIssuer) {
 	old := v.trust.Load()
 	next := v.withInheritedLocked(old, old)
 	v.trust.Store(next)
-	v.follow(old, next)
+	v.switchOver(old, next)
 }
 
-// withInheritedLocked returns the issuers of configured with the parent's settings. The result is to replace old.
+// withInheritedLocked returns the issuers of configured with the parent's settings added. old holds the issuers that
+// are in effect. An issuer whose claim settings are unchanged keeps what its tokens have taught.
 func (v *Verifier) withInheritedLocked(configured, old *trust) *trust {
 	if v.complete == nil {
 		return configured

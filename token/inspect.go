@@ -60,7 +60,8 @@ func (v *Verifier) VerifyToRevoke(raw string, i Inspection) (*Verified, error) {
 	return verified, nil
 }
 
-// checkSigner returns nil if the key and the issuer of the token may still revoke.
+// checkSigner returns nil if neither the token's signing key nor its issuer is revoked, so that the token may authorise
+// a revocation. It also fails while the node cannot decide, or does not trust its clock.
 func (v *Verifier) checkSigner(verified *Verified) error {
 	if v.config.Checker == nil {
 		return nil
@@ -69,7 +70,8 @@ func (v *Verifier) checkSigner(verified *Verified) error {
 	signer := rescind.Token{Issuer: t.Issuer, KeyID: t.KeyID, IssuedAt: rescind.Ever, ExpiresAt: t.ExpiresAt}
 	verdict := v.config.Checker.Check(signer)
 	for name := range verified.heldNames {
-		if name.label == aliasLabel && name.ID != "" {
+		// Of the names under one alias, only the copy of verified.Token has this label and an ID.
+		if isFirstOfAlias := name.label == aliasLabel && name.ID != ""; isFirstOfAlias {
 			signer.Issuer = name.Issuer
 			verdict = checkers.Combine(verdict, v.config.Checker.Check(signer))
 		}

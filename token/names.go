@@ -1,6 +1,7 @@
 package token
 
-// This file computes the names under which a token is looked up and revoked.
+// This file computes the names under which a token is looked up and revoked. A name is an issuer together with
+// identifiers such as a jti, a session, a subject or a client. Most tokens have only one name, Verified.Token.
 
 import (
 	"cmp"
@@ -12,20 +13,22 @@ import (
 	"rescind/token/internal/names"
 )
 
-// nameSet holds every name under which a token may have been revoked: its names under the current settings, and the
-// names that it would have without one of the issuer's aliases, its prefix claim or a renamed claim. A revocation under
-// any of these names refuses the token, so adding a setting makes no revoked token valid again.
-// Package filing refuses the changes of settings that would.
+// nameSet holds every name under which a token may have been revoked. Besides its names under the current settings,
+// those are the names that it had before a setting such as IssuerAliases, SubjectClaim or SubjectPrefixClaim was added.
+// A revocation under any of these names refuses the token, so adding a setting makes no revoked token valid again.
+// Package filing refuses the other changes of settings, which would.
 //
-// Each identifier counts under each issuer name. The set does not change once it is built.
+// A check looks up each element of ids under each element of issuers. The set does not change once it is built.
 type nameSet struct {
 	issuers []issuerName // the first is the name of the issuer's entry
 	ids     []name       // the first is Verified.Token
 
-	// If the token lacks a configured claim, such as SubjectClaim, the standard claim stands in for it. standIns holds
-	// those identifiers, which are looked up under issuerName.standIn. replaced holds the standard identifiers that the
-	// token's configured claims override. A logout revokes those as stand-ins, to end the same user's tokens that lack
-	// the configured claims.
+	// A token may lack a claim that the settings name, as a refresh token often does. Its standard claim then stands in
+	// for the missing one. For example, with SubjectClaim "uid", a token {sub: s} has the stand-in s, and a token {uid:
+	// u, sub: s} has the replaced identifier s. A logout of the second token also revokes s under issuerName.standIn,
+	// which ends the first token.
+	//
+	// standIns holds this token's stand-ins, and replaced holds its replaced identifiers.
 	standIns []name
 	replaced rescind.Token
 
@@ -34,33 +37,35 @@ type nameSet struct {
 	successor  string          // the session that addSuccessorSession has added to ids, or ""
 }
 
-// name is one lookup.
+// name is one lookup in the revocation list.
 type name struct {
 	rescind.Token
-	label   string // how an explanation distinguishes it from the token's current name
-	derived bool   // ID is Rescind's own, and label is the Finding.Name
+	label   string // tells an Explanation why the token has this name, such as "alias" or "without prefix"
+	derived bool   // Rescind has computed ID, which is no claim of the token; label is then the Finding.Name
 }
 
-// aliasLabel is the label of a claim under another issuer name than the entry's.
+// aliasLabel is the label of a name whose issuer is an alias, rather than TrustedIssuer.Issuer.
 const aliasLabel = "alias"
 
 // assignNames sets the session, subject and client of v as the settings of t define them, and gives v its set of
 // names. It is the only place that decides under which names a token is revoked.
 func (t *trusted) assignNames(v *Verified, c *claims, headerType string) error {
-	standard := rescind.Token{Session: c.SID, Subject: c.Sub, ClientID: cmp.Or(c.ClientID, c.AZP)}
 	configured, prefix, err := t.configuredClaims(v.claims)
 	if err != nil {
 		return err
 	}
+	standard := rescind.Token{Session: c.SID, Subject: c.Sub, ClientID: cmp.Or(c.ClientID, c.AZP)}
+	bareSubject := cmp.Or(configured.Subject, standard.Subject)
+
 	tok := &v.Token
 	tok.Session = cmp.Or(configured.Session, standard.Session)
 	tok.ClientID = cmp.Or(configured.ClientID, standard.ClientID)
-	bare := cmp.Or(configured.Subject, standard.Subject)
-	if tok.Subject = t.subject(prefix, bare, c.typ); len(tok.Subject) > rescind.MaxIDLen {
+	tok.Subject = t.subject(prefix, bareSubject, c.typ)
+	if len(tok.Subject) > rescind.MaxIDLen {
 		return refuseClaim(ErrClaims, "claims", t.SubjectPrefixClaim,
 			"the subject is too long with its prefix", "together they may have 1024 bytes")
 	}
-	v.prefixed = prefix != "" && bare != ""
+	v.prefixed = prefix != "" && bareSubject != ""
 	v.allowNarrowing()
 
 	issuers := t.issuerNamesWith(c.Iss)
@@ -69,34 +74,63 @@ func (t *trusted) assignNames(v *Verified, c *claims, headerType string) error {
 		return nil // Like most tokens, this one has no other name than v.Token.
 	}
 
+	ids := identifiers{standard: standard, configured: configured, prefix: prefix, bareSubject: bareSubject}
 	set := nameSet{issuers: issuers, ids: append(make([]name, 0, 1), name{Token: *tok})}
-	set.replaced = rescind.Token{
-		Session:  unless(tok.Session, standard.Session),
-		Subject:  unless(tok.Subject, t.subject(prefix, standard.Subject, c.typ)),
-		ClientID: unless(tok.ClientID, standard.ClientID),
-	}
-	set.add(&set.ids, "standard", set.replaced)
-	set.add(&set.ids, "without prefix", rescind.Token{Subject: unless(tok.Subject, bare)})
-	if standard.Subject != bare {
-		set.add(&set.ids, "standard", rescind.Token{Subject: unless(set.replaced.Subject, standard.Subject)})
-	}
-	if t.SessionClaim != "" && configured.Session == "" {
-		set.add(&set.standIns, standIn, rescind.Token{Session: tok.Session})
-	}
-	if configured.Subject == "" && (t.SubjectClaim != "" || t.SubjectPrefixClaim != "" && prefix == "") {
-		set.add(&set.standIns, standIn, rescind.Token{Subject: tok.Subject})
-		set.add(&set.standIns, standIn, rescind.Token{Subject: unless(tok.Subject, bare)})
-	}
-	if t.ClientClaim != "" && configured.ClientID == "" {
-		set.add(&set.standIns, standIn, rescind.Token{ClientID: tok.ClientID})
-	}
+	t.addFormerNames(&set, &ids, c.typ)
+	t.addStandIns(&set, &ids)
 	if hasDerived {
 		t.addDerived(&set, v, c, headerType)
 	}
-	if len(set.issuers)+len(set.ids) > 2 || set.standIns != nil || set.exceptions != nil || v.published != nil {
+
+	hasSeveralNames := len(set.issuers) > 1 || len(set.ids) > 1
+	hasOtherLookups := set.standIns != nil || set.exceptions != nil || v.published != nil
+	if hasSeveralNames || hasOtherLookups {
 		v.names = new(set)
 	}
 	return nil
+}
+
+// identifiers holds the claims from which a token's session, subject and client are chosen.
+type identifiers struct {
+	standard    rescind.Token // from sid, sub, and client_id or azp
+	configured  rescind.Token // from SessionClaim, SubjectClaim and ClientClaim
+	prefix      string        // from SubjectPrefixClaim
+	bareSubject string        // the chosen subject, without the prefix
+}
+
+// addFormerNames adds the names that the token would have if the settings named fewer claims. It also sets
+// set.replaced. typ is the token's type.
+func (t *trusted) addFormerNames(set *nameSet, ids *identifiers, typ string) {
+	current := set.ids[0]
+	set.replaced = rescind.Token{
+		Session:  unless(current.Session, ids.standard.Session),
+		Subject:  unless(current.Subject, t.subject(ids.prefix, ids.standard.Subject, typ)),
+		ClientID: unless(current.ClientID, ids.standard.ClientID),
+	}
+
+	set.add(&set.ids, "standard", set.replaced)
+	set.add(&set.ids, "without prefix", rescind.Token{Subject: unless(current.Subject, ids.bareSubject)})
+	if ids.standard.Subject != ids.bareSubject {
+		set.add(&set.ids, "standard", rescind.Token{Subject: unless(set.replaced.Subject, ids.standard.Subject)})
+	}
+}
+
+// addStandIns adds a stand-in for each claim that the settings name and the token lacks; see nameSet.standIns.
+func (t *trusted) addStandIns(set *nameSet, ids *identifiers) {
+	current := set.ids[0]
+	if t.SessionClaim != "" && ids.configured.Session == "" {
+		set.add(&set.standIns, standIn, rescind.Token{Session: current.Session})
+	}
+
+	lacksPrefix := t.SubjectPrefixClaim != "" && ids.prefix == ""
+	if ids.configured.Subject == "" && (t.SubjectClaim != "" || lacksPrefix) {
+		set.add(&set.standIns, standIn, rescind.Token{Subject: current.Subject})
+		set.add(&set.standIns, standIn, rescind.Token{Subject: unless(current.Subject, ids.bareSubject)})
+	}
+
+	if t.ClientClaim != "" && ids.configured.ClientID == "" {
+		set.add(&set.standIns, standIn, rescind.Token{ClientID: current.ClientID})
+	}
 }
 
 // configuresClaims reports whether a setting names a claim for the session, the subject, the client or the prefix.
@@ -145,18 +179,21 @@ func (s *nameSet) add(list *[]name, label string, ids rescind.Token) {
 	}
 }
 
-// addDerived adds the names that package issuer derives from a subject, for each subject in the set.
+// addDerived adds the IDs that package issuer computes from a subject, for each subject in the set. Their revocations
+// end the user's session at one client (names.ClientSessionID), the user's logins up to a time (names.LoginsID), or all
+// of the user's sessions but one (names.ExceptID).
 func (t *trusted) addDerived(set *nameSet, v *Verified, c *claims, headerType string) {
 	hasLogin := t.AuthTime && c.SessionIssued != 0
-	hasException := t.AuthTime && c.AuthTime != 0 &&
-		(headerType == TypeAccess || headerType == TypeRefresh || headerType == TypeOneTime)
+	hasTypeOfIssuer := headerType == TypeAccess || headerType == TypeRefresh || headerType == TypeOneTime
+	hasException := t.AuthTime && c.AuthTime != 0 && hasTypeOfIssuer
 	if hasLogin || hasException {
 		v.loginAt = c.AuthTime
 	}
 	v.isDatedAfterLogin = hasLogin
 	v.onePerClient = c.ClientSession
+
 	derive := func(label, id string, at rescind.Millis) {
-		set.ids = append(set.ids, name{rescind.Token{ID: id, IssuedAt: at}, label, true})
+		set.ids = append(set.ids, name{Token: rescind.Token{ID: id, IssuedAt: at}, label: label, derived: true})
 	}
 	for i, n := range slices.Clip(set.ids) {
 		if n.Subject == "" && i > 0 {
@@ -208,9 +245,10 @@ func (s *nameSet) size() int {
 // holds nothing, so an alias costs a lookup only if something was revoked under it.
 func (v *Verified) heldNames(yield func(name) bool) { v.otherNames(false, yield) }
 
-// allNames is heldNames for callers that wait for future revocations.
+// allNames is like heldNames, but skips no issuer name. It is for callers that wait for future revocations.
 func (v *Verified) allNames(yield func(name) bool) { v.otherNames(true, yield) }
 
+// otherNames implements heldNames and, if all is set, allNames.
 func (v *Verified) otherNames(all bool, yield func(name) bool) {
 	s := v.names
 	if s == nil {
@@ -219,30 +257,33 @@ func (v *Verified) otherNames(all bool, yield func(name) bool) {
 	for i := range s.issuers {
 		issuer := &s.issuers[i]
 		switch {
-		case i == 0:
-			if len(s.ids) > 1 && !under(issuer.name, "", s.ids[1:], yield) {
+		case i == 0: // The first identifier under the first issuer name is v.Token itself.
+			if len(s.ids) > 1 && !yieldUnder(issuer.name, "", s.ids[1:], yield) {
 				return
 			}
 		case all || issuer.mayHold():
-			if !under(issuer.name, aliasLabel, s.ids, yield) {
+			if !yieldUnder(issuer.name, aliasLabel, s.ids, yield) {
 				return
 			}
 		}
-		if s.standIns != nil && (all || issuer.mayHoldStandIn()) && !under(issuer.standIn, "", s.standIns, yield) {
+
+		yieldsStandIns := s.standIns != nil && (all || issuer.mayHoldStandIn())
+		if yieldsStandIns && !yieldUnder(issuer.standIn, "", s.standIns, yield) {
 			return
 		}
 	}
 	if v.published != nil {
 		entry := rescind.Token{Issuer: v.published.Issuer, ID: v.published.ID, IssuedAt: v.Token.IssuedAt}
-		yield(name{entry, findingStatusEntry, true})
+		yield(name{Token: entry, label: findingStatusEntry, derived: true})
 	}
 }
 
-// under yields ids under one issuer name. If label is not empty, it replaces the label of each name that is not
+// yieldUnder yields ids under one issuer name. If label is not empty, it replaces the label of each name that is not
 // derived.
-func under(issuer, label string, ids []name, yield func(name) bool) bool {
+func yieldUnder(issuer, label string, ids []name, yield func(name) bool) bool {
 	for _, n := range ids {
-		if n.Issuer = issuer; label != "" && !n.derived {
+		n.Issuer = issuer
+		if label != "" && !n.derived {
 			n.label = label
 		}
 		if !yield(n) {
@@ -250,40 +291,4 @@ func under(issuer, label string, ids []name, yield func(name) bool) bool {
 		}
 	}
 	return true
-}
-
-// Companions returns the revocations to store before r, which revokes this token or its session, subject or client.
-// They have the times of r. They end the token's entry in a published status list, and the tokens of the same
-// session, subject or client that lack the issuer's configured claim, as refresh tokens often do.
-func (v *Verified) Companions(r rescind.Revocation) (before []rescind.Revocation) {
-	if entry, ok := v.Published(r); ok {
-		before = append(before, entry)
-	}
-	if v.names == nil || r.ID != v.Token.Value(r.Scope) {
-		return before
-	}
-	// A record under the standard claim itself would be too wide: many applications give all users the same sub.
-	if id := v.names.replaced.Value(r.Scope); id != "" && len(id) <= rescind.MaxIDLen {
-		r.Issuer, r.ID = v.names.issuers[0].standIn, id
-		before = append(before, r)
-	}
-	return before
-}
-
-// droppedPrefixClaim is the prefix claim of tymon/jwt-auth, which a token loses when that library refreshes it.
-const droppedPrefixClaim = "prv"
-
-// companions returns the revocations to store before r, a resolved revocation of t that has its cutoff. Unlike
-// Verified.Companions, they do not depend on a token.
-func (pl Planner) companions(t *trusted, r rescind.Revocation) (before []rescind.Revocation) {
-	if r.Scope == rescind.ScopeJTI && !r.IssuedBefore.IsZero() && t.Keys == nil && r.Key.Validate() == nil &&
-		!strings.HasPrefix(r.ID, rescind.DerivedIDPrefix) {
-		before = append(before, datedCopy(r))
-	}
-	if prefix, bare, _ := strings.Cut(r.ID, ":"); r.Scope == rescind.ScopeSub && prefix != "" && bare != "" &&
-		t.SubjectPrefixClaim == droppedPrefixClaim {
-		r.Issuer, r.ID = t.issuerNames[0].standIn, bare
-		before = append(before, r)
-	}
-	return before
 }

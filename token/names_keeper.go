@@ -1,6 +1,7 @@
 package token
 
-// This file shows a verifier's issuers to the keeper that admits them to the list.
+// The revocation list records the issuer settings under which its revocations were stored. This file connects a
+// verifier to the namekeeper.Keeper, which compares the verifier's settings with the recorded ones.
 
 import (
 	"context"
@@ -13,11 +14,12 @@ import (
 	"rescind/internal/tokens/sessiontoken"
 )
 
-// NameKeeper returns what keeps a change of the issuers' names or claims from reviving a revoked token. A guard and the
-// server switch it on. It is not for applications.
+// NameKeeper returns the verifier's Keeper, which prevents a change of an issuer's name or claim settings from making a
+// revoked token valid again. A guard and the server enable the Keeper. It is not for applications.
 func (v *Verifier) NameKeeper() *namekeeper.Keeper { return v.names }
 
-// FilingEntry returns the names and claims of an issuer whose preset is resolved. It is not for applications.
+// FilingEntry returns the settings of t that decide under which names its revocations are stored. The preset of t must
+// already be applied; see WithPreset. It is not for applications.
 func FilingEntry(t TrustedIssuer) filing.Entry {
 	return filing.Entry{
 		Name:    t.Issuer,
@@ -66,24 +68,27 @@ func (p presentIssuers) Entry(name string) (filing.Entry, bool) {
 	return t.entry(), true
 }
 
-// settleNames lets a guard without a name adopt one before it reads its first token. checkRevocation reports a refusal.
+// settleNames runs the Keeper's pending comparison before a token is parsed, because a guard without an issuer name may
+// adopt one from the list in that step. The error can be ignored here: checkRevocation asks the Keeper again.
 func (v *Verifier) settleNames() {
 	if v.names.IsPending() {
 		_ = v.names.Check(context.Background())
 	}
 }
 
-// noteIfProvesSettings notifies the keeper of the first access or refresh token that proves the settings.
-func (v *Verifier) noteIfProvesSettings(a *signedToken) {
+// noteIfProvesSettings notifies the Keeper of the first access or refresh token that matches the issuer's settings. The
+// Keeper waits for such a token before it records the settings, so that it does not record mistyped ones.
+func (v *Verifier) noteIfProvesSettings(signed *signedToken) {
 	if v.names.HasToken() {
 		return
 	}
-	if a.expires() && (a.isAccessToken() || a.Type == TypeRefresh) && a.provesSettings() {
+	if signed.expires() && (signed.isAccessToken() || signed.Type == TypeRefresh) && signed.provesSettings() {
 		v.names.NoteToken()
 	}
 }
 
-// provesSettings reports whether a well-signed token shows that its issuer's entry describes real tokens.
+// provesSettings reports whether the token shows that its issuer's settings match real tokens: it has the needed claims
+// and the right audience, Admit has not refused it, and it is no trial token of package sessions.
 func (signed *signedToken) provesSettings() bool {
 	return signed.refusal == nil && signed.forAudience(nil) && signed.Token.Session != sessiontoken.TrialSession
 }

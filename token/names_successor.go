@@ -7,26 +7,28 @@ import (
 	"rescind"
 )
 
-// addSuccessorSession makes a token without a session end with the session of its successor. raw is the token's text.
+// addSuccessorSession makes a token without a session end when the token that replaced it, its successor, logs out. raw
+// is the token's text.
 //
-// An application that begins to set sid must renew the tokens that lack it. It gives the successor the old token's
-// SHA-256 as its sid, so that every renewal of one token joins the same session. The successor's logout cannot compute
-// any other name of the old token, so the old token looks that session up.
+// An application that begins to set sid must renew the tokens that lack it. It sets the successor's sid to the SHA-256
+// of the old token, so that every renewal of one token joins the same session. The successor's logout knows nothing
+// else about the old token. So checks of the old token also look up that session.
 //
 // The old token's own logout does not revoke that session. Most tokens without a session never get such a successor,
 // and each of their logouts would keep a second record for the maximum token lifetime.
-func (a *signedToken) addSuccessorSession(raw string) {
-	isRenewable := a.isAccessToken() || a.Type == TypeRefresh
-	if a.Token.Session != "" || !isRenewable {
+func (signed *signedToken) addSuccessorSession(raw string) {
+	isRenewable := signed.isAccessToken() || signed.Type == TypeRefresh
+	if signed.Token.Session != "" || !isRenewable {
 		return
 	}
 
-	if a.names == nil {
-		a.names = &nameSet{issuers: a.issuer.issuerNames, ids: append(make([]name, 0, 2), name{Token: a.Token})}
+	if signed.names == nil {
+		ids := append(make([]name, 0, 2), name{Token: signed.Token})
+		signed.names = &nameSet{issuers: signed.issuer.issuerNames, ids: ids}
 	}
 	sum := sha256.Sum256([]byte(raw))
-	a.names.successor = hex.EncodeToString(sum[:])
-	a.names.add(&a.names.ids, successorLabel, rescind.Token{Session: a.names.successor})
+	signed.names.successor = hex.EncodeToString(sum[:])
+	signed.names.add(&signed.names.ids, successorLabel, rescind.Token{Session: signed.names.successor})
 }
 
 // successorLabel is the label of the successor's session under the entry's own issuer name.

@@ -35,8 +35,8 @@ func extraTextAdvice(content []byte) string {
 	return ""
 }
 
-// meantSecret returns what the author of a file probably meant by its content. The text is decoded before its last line
-// break is removed, because that break has two bytes in UTF-16.
+// meantSecret returns the clean form of a secret file's content, without accidents such as a byte-order mark, quotes or
+// a final line break. The text is decoded before that line break is removed, because the break has two bytes in UTF-16.
 func meantSecret(content []byte) []byte {
 	if clean := userfile.Secret(content); !bytes.Equal(clean, content) {
 		return clean
@@ -62,38 +62,21 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 			return nil, fmt.Errorf("RefreshSecrets: %w", err)
 		}
 	}
+
 	var ambiguous [][]byte
 	for _, path := range slices.Concat([]string{c.HS256SecretFile}, c.HS256MoreSecretFiles) {
 		if path == "" {
 			continue
 		}
-		content, err := userfile.Read(path, jwks.MaxBytes)
+		content, isAmbiguous, err := s.addFile(path, log)
 		if err != nil {
-			return nil, fmt.Errorf("hs256-secret-file: use the path of a file that can be read: %w",
-				userfile.Redact(err))
+			return nil, err
 		}
-		if err := userfile.CheckSecret(content); err != nil {
-			return nil, fmt.Errorf("hs256-secret-file: %w, or in base64 with hs256-secret-encoding if the issuer signs "+
-				"with exactly these bytes", err)
-		}
-		stored := jwks.TrimNewline(content)
-		if meant := meantSecret(content); s.add(stored) != nil {
-			err = s.add(meant)
-		} else if key, _ := s.decode(meant); !bytes.Equal(key, s.last()) {
+		if isAmbiguous {
 			ambiguous = append(ambiguous, content)
 		}
-		switch advice := extraTextAdvice(stored); {
-		case err != nil && advice != "":
-			return nil, fmt.Errorf("%w; %s", err, advice)
-		case err != nil:
-			return nil, err
-		case path == c.HS256SecretFile && keys.RepeatsPattern(s.last()):
-			return nil, keys.ErrPattern
-		case advice != "":
-			log.Warn("an HMAC secret file is used whole, so tokens signed with only a part of it are refused; "+advice,
-				"issuer", c.Issuer)
-		}
 	}
+
 	for i, secret := range slices.Concat([][]byte{c.HS256Secret}, c.HS256MoreSecrets) {
 		if secret == nil {
 			continue
@@ -105,35 +88,86 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 			return nil, keys.ErrPattern
 		}
 	}
+
 	for _, content := range ambiguous { // These come last, so that they never take the place of another secret.
-		outcome := "tokens are accepted whether they are signed with the file's exact bytes or with the clean secret; " +
-			"save the file as the issuer uses it"
-		if err := s.add(meantSecret(content)); err != nil {
-			outcome = "only the file's exact bytes verify tokens, because the clean secret is refused: " + err.Error()
-		}
-		accident := userfile.Accident(string(jwks.TrimNewline(content)))
-		log.Warn("an HMAC secret file has "+accident+"; "+outcome, "issuer", c.Issuer)
+		s.addCleanForm(content, log)
 	}
 	if s.short {
 		log.Warn("an HMAC secret is shorter than its algorithm needs, and easier to guess; rotate to a longer "+
 			"secret by using hs256-more-secret-files, then remove allow-short-secret", "issuer", c.Issuer)
 	}
+
 	for _, secret := range c.OtherSecrets {
-		key, err := s.decode(secret)
-		if err = cmp.Or(err, jwks.CheckSecret(key, nil)); err != nil {
+		if err := s.addOtherSecret(secret, log); err != nil {
 			return nil, fmt.Errorf("OtherSecrets: %w", err)
 		}
-		if len(key) < sha256.Size {
-			log.Warn("one of OtherSecrets is shorter than 32 bytes, and easier to guess; remove it as soon as its "+
-				"tokens have expired", "issuer", c.Issuer)
-		}
-		s.set.Keys = append(s.set.Keys, &jwks.Key{Type: jwks.TypeSymmetric, Public: key})
 	}
 	if s.hasPattern() { // A further secret is not refused, or nobody could rotate away from it.
 		log.Warn("one of the further HMAC secrets repeats a short pattern, so anybody may guess it and sign tokens; "+
 			"remove it as soon as its tokens have expired", "issuer", c.Issuer)
 	}
 	return s.set, nil
+}
+
+// addFile adds the secret in a file: its exact bytes without a final line break or, if those are refused, its clean
+// form (see meantSecret). isAmbiguous reports that the exact bytes were added, and that the clean form differs.
+func (s *secretKeys) addFile(path string, log *slog.Logger) (content []byte, isAmbiguous bool, err error) {
+	content, err = userfile.Read(path, jwks.MaxBytes)
+	if err != nil {
+		return nil, false, fmt.Errorf("hs256-secret-file: use the path of a file that can be read: %w",
+			userfile.Redact(err))
+	}
+	if err := userfile.CheckSecret(content); err != nil {
+		return nil, false, fmt.Errorf("hs256-secret-file: %w, or in base64 with hs256-secret-encoding if the "+
+			"issuer signs with exactly these bytes", err)
+	}
+
+	stored, meant := jwks.TrimNewline(content), meantSecret(content)
+	if s.add(stored) == nil {
+		meantKey, _ := s.decode(meant)
+		isAmbiguous = !bytes.Equal(meantKey, s.last())
+	} else {
+		err = s.add(meant)
+	}
+
+	switch advice := extraTextAdvice(stored); {
+	case err != nil && advice != "":
+		return nil, false, fmt.Errorf("%w; %s", err, advice)
+	case err != nil:
+		return nil, false, err
+	case path == s.issuer.HS256SecretFile && keys.RepeatsPattern(s.last()):
+		return nil, false, keys.ErrPattern
+	case advice != "":
+		log.Warn("an HMAC secret file is used whole, so tokens signed with only a part of it are refused; "+advice,
+			"issuer", s.issuer.Issuer)
+	}
+	return content, isAmbiguous, nil
+}
+
+// addCleanForm adds the clean form of an ambiguous file's content if that is a good secret, and logs a warning.
+func (s *secretKeys) addCleanForm(content []byte, log *slog.Logger) {
+	outcome := "tokens are accepted whether they are signed with the file's exact bytes or with the clean secret; " +
+		"save the file as the issuer uses it"
+	if err := s.add(meantSecret(content)); err != nil {
+		outcome = "only the file's exact bytes verify tokens, because the clean secret is refused: " + err.Error()
+	}
+	accident := userfile.Accident(string(jwks.TrimNewline(content)))
+	log.Warn("an HMAC secret file has "+accident+"; "+outcome, "issuer", s.issuer.Issuer)
+}
+
+// addOtherSecret adds one of OtherSecrets, which may have any length. Call it after the last call of add, which
+// rebuilds s.set from s.keys and would drop this secret.
+func (s *secretKeys) addOtherSecret(secret []byte, log *slog.Logger) error {
+	key, err := s.decode(secret)
+	if err = cmp.Or(err, jwks.CheckSecret(key, nil)); err != nil {
+		return err
+	}
+	if len(key) < sha256.Size {
+		log.Warn("one of OtherSecrets is shorter than 32 bytes, and easier to guess; remove it as soon as its "+
+			"tokens have expired", "issuer", s.issuer.Issuer)
+	}
+	s.set.Keys = append(s.set.Keys, &jwks.Key{Type: jwks.TypeSymmetric, Public: key})
+	return nil
 }
 
 // last returns the key that was added last.
@@ -154,8 +188,8 @@ func (c TrustedIssuer) hasSecretFiles() bool {
 var errSecretCutOff = errors.New("hs256-secret-file: the new secret is only the beginning of the one in effect, so " +
 	"the file seems half written; write it again, or restart to use that secret")
 
-// isCutOff reports whether a new secret in next is the beginning of a secret in old, which may be nil. A secret has no
-// format, so nothing else shows that its file is incomplete.
+// isCutOff reports whether next has a new secret that is a prefix of a secret in old, which may be nil. That suggests a
+// half-written file. A secret has no format, so nothing else would show that the file is incomplete.
 func isCutOff(next, old *jwks.Set) bool {
 	if old == nil {
 		return false
