@@ -248,7 +248,7 @@ func (v AppVerified) PlanLogout() LogoutPlan {
 	p := logoutPlanner{verifier: v.token.verifier}
 	t, err := p.verifier.Planner().admitToLogOut(Inspection{}, v.verify)
 	if err == errSignerRevoked {
-		p.confirmSigner(t)
+		p.repeatSignerRevocation(t)
 	}
 	if err != nil {
 		p.Err = err

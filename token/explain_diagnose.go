@@ -70,7 +70,7 @@ func (rep Reporter) diagnose(raw string, refusal *Error, findings []Finding) Dia
 			"shows; the list knows no earlier logout, and store.empty-until is only for a first deployment")
 	case refusal.Check == "revocation":
 		if i := slices.IndexFunc(findings, func(f Finding) bool { return f.Covers }); i >= 0 {
-			d = Diagnosis{findings[i].Name, findings[i].Value, findings[i].Why()}
+			d = Diagnosis{Claim: findings[i].Name, Found: findings[i].Value, Advice: findings[i].Why()}
 		}
 	default:
 		d.Found = t.quote(d.Claim, refusal)
@@ -81,6 +81,7 @@ func (rep Reporter) diagnose(raw string, refusal *Error, findings []Finding) Dia
 
 const wantObject = "it must be one JSON object in UTF-8 that has each name once"
 
+// readRefused parses as much of raw as it can, without checking the signature.
 func (rep Reporter) readRefused(raw string) (t refusedToken) {
 	trust := rep.v.trust.Load()
 	if rep.v.looksEncrypted(trust, raw) {
@@ -113,10 +114,8 @@ func (t refusedToken) quote(claim string, refusal *Error) string {
 	if inHeader || claim == headerType {
 		value = strict.FindClaim(t.header, strings.TrimPrefix(claim, "header "))
 	}
-	for i := len(claim) - 1; value == nil && refusal.Check == "type" && i > 0; i-- {
-		if claim[i] == ':' { // an entry of RequireClaims or RefuseClaims that names a value
-			value = strict.FindClaim(t.payload, claim[:i])
-		}
+	if value == nil && refusal.Check == "type" {
+		value = t.claimOfEntry(claim)
 	}
 	if value == nil {
 		return "missing"
@@ -126,6 +125,17 @@ func (t refusedToken) quote(claim string, refusal *Error) string {
 		return fmt.Sprintf("%s (%s)", value, formatTime(at))
 	}
 	return fmt.Sprintf("%.200s", value)
+}
+
+// claimOfEntry returns the value of the claim that an entry of RequireClaims or RefuseClaims refers to, or nil. The
+// entry has the form "claim:value". Both parts may contain colons, so claimOfEntry tries the longest name first.
+func (t refusedToken) claimOfEntry(entry string) (value jsontext.Value) {
+	for i := len(entry) - 1; i > 0 && value == nil; i-- {
+		if entry[i] == ':' {
+			value = strict.FindClaim(t.payload, entry[:i])
+		}
+	}
+	return value
 }
 
 // expected returns what the verifier's settings ask for in the check that refused the token, or "".

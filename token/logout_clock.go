@@ -18,8 +18,8 @@ type IssuerClock struct {
 	// latest is the latest time of issue of those tokens.
 	latest atomic.Int64
 
-	// offset is the greatest recent difference between iat and the time of arrival, to within a second,
-	// and measuredAt is that time of arrival. The true offset is at least as great.
+	// offset is the greatest recent difference between a token's iat and its time of arrival, to within a second. The
+	// issuer's clock is at least that far ahead. measuredAt is when that token arrived. Both are in milliseconds.
 	offset, measuredAt atomic.Int64
 }
 
@@ -35,18 +35,33 @@ func (c *IssuerClock) observe(a *signedToken, now rescind.Millis) {
 	if a.isDatedAfterLogin { // a logout also covers this session by the time of its login
 		issued = a.loginAt
 	}
-	for old := c.latest.Load(); int64(issued) > old && !c.latest.CompareAndSwap(old, int64(issued)); {
-		old = c.latest.Load()
-	}
+	c.raiseLatest(issued)
+
 	// Package issuer dates tokens ahead on purpose after a logout. Treating such a date as a clock offset would push each
 	// logout further ahead than the one before.
-	isAheadOnPurpose := a.issuer.Keys != nil && a.issuer.AuthTime || a.isDatedAfterLogin
-	if offset := a.claims.issued - now; !isAheadOnPurpose && offset > c.recentOffset(now).Add(-time.Second) {
+	isAheadOnPurpose := (a.issuer.Keys != nil && a.issuer.AuthTime) || a.isDatedAfterLogin
+	if isAheadOnPurpose {
+		return
+	}
+
+	// An offset within a second of the stored one renews the measurement.
+	if offset := a.claims.issued - now; offset > c.recentOffset(now).Add(-time.Second) {
 		c.offset.Store(int64(offset))
 		c.measuredAt.Store(int64(now))
 	}
 }
 
+// raiseLatest sets c.latest to issued, unless it already holds a later time.
+func (c *IssuerClock) raiseLatest(issued rescind.Millis) {
+	for {
+		old := c.latest.Load()
+		if int64(issued) <= old || c.latest.CompareAndSwap(old, int64(issued)) {
+			return
+		}
+	}
+}
+
+// recentOffset returns the measured offset, or 0 if the measurement is older than offsetTrustedFor.
 func (c *IssuerClock) recentOffset(now rescind.Millis) rescind.Millis {
 	if now > rescind.Millis(c.measuredAt.Load()).Add(offsetTrustedFor) {
 		return 0
@@ -60,11 +75,11 @@ func (c *IssuerClock) Ahead(now time.Time) time.Duration {
 	return time.Duration(max(rescind.Millis(c.latest.Load())-at, c.recentOffset(at))) * time.Millisecond
 }
 
-// cutoff returns the IssuedBefore that covers the tokens that t has issued so far. It is at most
+// cutoff returns the IssuedBefore that covers all tokens that the issuer t has issued so far. It is at most
 // rescind.MaxClockSkew after now.
 //
-// The machines of other nodes may issue in the name of t, each by its own clock. That is so with AuthTime, and with
-// keys that do not come from a URL, because such an issuer is usually the application itself.
+// An issuer with AuthTime, or whose keys do not come from a URL, is usually the application itself. Each replica then
+// dates tokens by its own clock, so the cutoff also allows for other nodes whose clocks are ahead.
 func (pl Planner) cutoff(t *trusted, now time.Time) time.Time {
 	ahead := t.Clock.Ahead(now)
 	if t.AuthTime || t.remote == nil {

@@ -2,11 +2,16 @@ package token
 
 // This file keeps a holder's logout from ending the tokens of other users that have the same jti.
 //
-// No node can know that a jti is unique. The logout of a token without a session therefore stores records under narrow
-// names: the token's content, and its jti together with its user. It also stores a record under the jti alone, with the
-// cutoff rescind.Narrowed. A check that finds that cutoff looks up the narrow names in place of the jti, so other
-// checks cost nothing more. Earlier releases refuse all tokens with that jti, so a rollback revives no token. An
-// ordinary revocation of the jti has a greater cutoff, and overrides the narrowing.
+// Some issuers give many tokens the same jti, and no node can rule that out. The logout of a token without a session is
+// therefore stored under "narrow names", which match fewer tokens than the jti does:
+//
+//   - a digest of the token's claims, which matches this token only;
+//   - a digest of the jti and the user, which matches the token's "siblings", such as the refresh token of its login.
+//
+// The logout also stores a marker under the jti itself: a record with the special cutoff rescind.Narrowed. A check
+// looks up the narrow names only after it has found that marker, so other checks cost nothing more. Earlier releases
+// read the marker as a revocation of all tokens with that jti, so a rollback revives no token. An ordinary revocation
+// of the jti has a greater cutoff, and overrides the marker.
 
 import (
 	"cmp"
@@ -25,8 +30,9 @@ import (
 // narrowCache holds the narrow names of one token, without their issuer. Most tokens never need them.
 type narrowCache = atomic.Pointer[[]name]
 
-// allowNarrowing gives v narrow names, unless its ID alone identifies it. That is so for a derived ID, for the random
-// IDs of this module's issuers, and for a refresh token without a user, which nothing else ties to its access token.
+// allowNarrowing lets checks and logouts of v use narrow names. It does nothing for an ID that Rescind has derived, or
+// for the random IDs of this module's issuers, because those are unique. It also does nothing for a refresh token
+// without a user, because only the jti links such a token to its access token.
 func (v *Verified) allowNarrowing() {
 	if v.issuer.holdings == nil { // A Checker from outside this module need not know rescind.Narrowed.
 		return
@@ -48,7 +54,7 @@ func (v *Verified) isTiedOnlyByID() bool {
 	return v.Token.Subject == "" && v.likelyUser() == ""
 }
 
-// hasPlaceholderID reports whether the jti visibly does not identify a login.
+// hasPlaceholderID reports whether the jti is evidently the same for all logins: a single character, or the subject.
 func (v *Verified) hasPlaceholderID() bool {
 	return len(v.Token.ID) == 1 || v.Token.ID == v.ownSubject()
 }
@@ -66,7 +72,8 @@ func (v *Verified) ownSubject() string {
 var usualUserClaims = strings.Fields(`user_id userId userID UserId UserID userid uid UID id ID Id user.id data.id
 	account_id username userName Username UserName user_name user`)
 
-// likelyUser returns what tells users apart besides ownSubject, or "". It matters only among tokens with one jti.
+// likelyUser guesses the user's ID from the usual claims, or else returns Token.Subject. It returns "" if the result
+// would be empty or equal to ownSubject. The guess serves only to tell apart tokens that have the same jti.
 func (v *Verified) likelyUser() string {
 	sub := v.ownSubject()
 	paths := usualUserClaims
@@ -94,8 +101,10 @@ func (v *Verified) contentID() string {
 	return names.Derived("content\x00" + string(v.claims))
 }
 
-// siblingsID names the tokens of user that have the jti of v. All logins share a placeholder, so for such a jti it
-// names only the refresh tokens, or only the other tokens, that were issued together with v.
+// siblingsID returns the narrow name for the tokens that belong to user and have the jti of v.
+//
+// A placeholder jti is the same for all logins, so the name then also includes the time of issue of v and the kind of
+// token. refresh selects that kind: the refresh tokens, or all other tokens.
 func (v *Verified) siblingsID(user string, refresh bool) string {
 	text := "siblings\x00" + v.Token.ID + "\x00" + user
 	if v.hasPlaceholderID() {
@@ -178,15 +187,17 @@ func (v *Verified) replacedSubject() string {
 	return v.names.replaced.Subject
 }
 
-// datedCopy returns r, the revocation of a jti up to a cutoff, under a narrow name. The copy keeps r in effect after
-// rescind.Narrowed has replaced its cutoff.
+// datedCopy takes the revocation of a jti up to a cutoff, and returns a copy under a narrow name. A holder's logout may
+// replace the cutoff of r with rescind.Narrowed, and the copy then keeps the original cutoff in effect.
 func datedCopy(r rescind.Revocation) rescind.Revocation {
 	r.ID = datedID(r.ID)
 	return r
 }
 
+// datedID returns the narrow name under which datedCopy stores the revocation of jti.
 func datedID(jti string) string { return names.Derived("dated\x00" + jti) }
 
+// narrowNames returns the names that a check of v looks up in place of a narrowed jti. They lack the issuer.
 func (v *Verified) narrowNames() []name {
 	if cached := v.narrow.Load(); cached != nil {
 		return *cached
@@ -218,7 +229,8 @@ func (v *Verified) isNarrowed(c Checker, n name) bool {
 	return covers(rescind.Narrowed) && !covers(rescind.Narrowed+1)
 }
 
-// expand visits n. If the jti of n is narrowed, it visits the narrow names and the rest of n instead.
+// expand calls visit for each lookup that the name n needs. Usually that is n alone. If the jti of n is narrowed,
+// expand visits the narrow names, and then n without its jti.
 func (v *Verified) expand(c Checker, n name, visit func(name)) {
 	if v.isNarrowed(c, n) {
 		for _, narrow := range v.narrowNames() {
@@ -234,7 +246,8 @@ func (v *Verified) expand(c Checker, n name, visit func(name)) {
 	visit(n)
 }
 
-// verdictOf asks c about one name of the token.
+// verdictOf asks c about t, which is one name of the token. The marker of a narrowed jti looks like a revocation, so
+// verdictOf confirms the verdict Revoked with the narrow names.
 func (v *Verified) verdictOf(c Checker, t *rescind.Token) rescind.Verdict {
 	verdict := c.Check(*t)
 	if verdict == rescind.Revoked && v.narrow != nil {
@@ -258,7 +271,8 @@ func (v *Verified) ByHolder(r rescind.Revocation) LogoutStep {
 		return step
 	}
 
-	// The content's record is the main one. The others may repeat an earlier logout's, and would get its receipt.
+	// The main record is the one for this token's claims. The other records may equal those of an earlier logout, and
+	// the node would then return the receipt of that earlier logout.
 	step.ID = v.contentID()
 	step.Before = append(step.Before, v.narrowing(r)...)
 
@@ -270,7 +284,8 @@ func (v *Verified) ByHolder(r rescind.Revocation) LogoutStep {
 	return step
 }
 
-// narrowing returns the revocations that make checks look up the narrow names, for as long as r lasts.
+// narrowing returns the revocations that mark the jti of r as narrowed, for as long as r lasts. If the list already
+// revokes that jti up to a cutoff, the marker would replace the cutoff, so a datedCopy of that record comes first.
 func (v *Verified) narrowing(r rescind.Revocation) (all []rescind.Revocation) {
 	for _, f := range v.verifier.lookUps(v) {
 		if f.key != r.Key || !f.Held {
@@ -292,9 +307,12 @@ func (v *Verified) narrowing(r rescind.Revocation) (all []rescind.Revocation) {
 	return append(all, r)
 }
 
-// siblingsCutoff returns up to which time of issue the logout of v ends the user's tokens with the same jti. The user's
-// next login may have that jti too, and iat has whole seconds, so the cutoff spares the current second if it can. A
-// token that has already ended cannot end later logins.
+// siblingsCutoff returns the latest time of issue up to which the logout of v revokes the user's tokens with the same
+// jti.
+//
+// The user's next login may have that jti too, and iat has whole seconds. The cutoff therefore lies just before the
+// current second, unless v itself was issued later. If v is already revoked or predates the list, it must not end later
+// logins, so the cutoff is its own time of issue.
 func (v *Verified) siblingsCutoff() time.Time {
 	latestIssue := rescind.MillisOf(v.at.Add(rescind.MaxClockSkew))
 	minted := min(v.mintedAt(), latestIssue)

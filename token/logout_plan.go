@@ -13,6 +13,7 @@ import (
 	"rescind/internal/base/duration"
 	"rescind/internal/base/problem"
 	"rescind/internal/base/secret"
+	"rescind/internal/tokens/sessiontoken"
 )
 
 // Planner works out which records a logout or a revocation needs, under which names and with which cutoff. It stores
@@ -28,14 +29,17 @@ type OwnLogout struct {
 	secret.Redacted[*OwnLogout]
 
 	// Tokens are all the tokens that the request carries, such as several cookies. An invalid token is skipped if
-	// another is valid. A token for another audience is not ended. If the request has no valid token, such a token makes
-	// the logout fail with the status 403. Otherwise LogoutPlan.Spared lists it if it stays valid.
+	// another is valid.
+	//
+	// A token for another audience is not revoked. If the request has no valid token besides it, the logout fails with
+	// the status 403. Otherwise LogoutPlan.Spared lists that token if it stays valid.
 	Tokens []string
 
-	// RefreshToken returns a refresh token that ends too, or "". The refresh token suffices if Tokens is empty. If
-	// Tokens has an authentic token, both must belong to the same user. The function may be nil. If it returns an
-	// error, the logout still ends Tokens, because a client that ignores the error must not stay logged in. If that
-	// error matches ErrNoToken, the logout reports it, with the status 400, only if no token has ended.
+	// RefreshToken returns a refresh token to revoke too, or "". It may be nil. The refresh token suffices if Tokens is
+	// empty. If Tokens has an authentic token, both must belong to the same user.
+	//
+	// If RefreshToken returns an error, the logout still ends Tokens, because a client that ignores the error must not
+	// stay logged in. An error that matches ErrNoToken is reported only if no token has ended, and has the status 400.
 	RefreshToken func() (string, error)
 
 	// Everywhere asks to end all tokens of the user, and not only the session.
@@ -79,7 +83,9 @@ type LogoutStep struct {
 	// TokenLasts is how much longer that token could be accepted or refreshed.
 	TokenLasts time.Duration
 
-	limited bool // an ended token has asked for it, so the cutoff is in the past
+	// limited is set if the token that asks for the step had already ended. The cutoff then lies in the past, and
+	// spares the user's later logins.
+	limited bool
 }
 
 // PlanLogout decides what the holder of tokens may end. It accepts the same tokens as [Verifier.VerifyToEndSession] and
@@ -98,15 +104,17 @@ func (v *Verifier) PlanLogout(req OwnLogout) LogoutPlan {
 		p.note(p.addToken(raw, req.Everywhere))
 	}
 	if req.RefreshToken != nil {
-		if raw, err := req.RefreshToken(); errors.Is(err, ErrNoToken) {
+		switch raw, err := req.RefreshToken(); {
+		case errors.Is(err, ErrNoToken):
 			p.refusal = notLoggedOut(err)
-		} else if err != nil {
+		case err != nil:
 			p.Err = cmp.Or(p.Err, err)
-		} else if raw != "" {
+		case raw != "":
 			p.addRefreshToken(raw, req.Everywhere)
 		}
 	}
 	p.addStepsWithoutRow()
+
 	p.reportShortfall()
 	switch {
 	case p.succeeded:
@@ -116,9 +124,10 @@ func (v *Verifier) PlanLogout(req OwnLogout) LogoutPlan {
 	default:
 		p.Err = cmp.Or(p.Err, p.foreignErr, p.refusal, errNoToken)
 	}
+
 	p.Ends = cmp.Or(p.Ends, rescind.ScopeJTI)
-	hasOtherToken := slices.ContainsFunc(p.holders, func(t *Verified) bool { return t.refreshedAt == 0 })
-	p.IsBySession = len(p.holders) > 0 && !hasOtherToken
+	isFromOtherIssuer := func(t *Verified) bool { return t.refreshedAt == 0 } // Only package sessions sets the field.
+	p.IsBySession = len(p.holders) > 0 && !slices.ContainsFunc(p.holders, isFromOtherIssuer)
 	p.addWarnings()
 	return p.LogoutPlan
 }
@@ -128,16 +137,25 @@ type logoutPlanner struct {
 	LogoutPlan
 	verifier *Verifier
 
-	holders   []*Verified // the genuine ones of OwnLogout.Tokens, or else the refresh token
-	succeeded bool        // a token has got what it asked for
-	refusal   error       // the answer if no token succeeds; a 401 only if no token may still be valid
-	expired   error       // the refusal of a token that has expired
+	// holders are the verified tokens that identify the caller: those of OwnLogout.Tokens, or the refresh token if none
+	// of those has passed.
+	holders []*Verified
 
-	foreign    []foreignToken
-	foreignErr error // the answer if there is a foreign token, and no token succeeds
+	// succeeded is set once the plan fulfils the request for at least one token. The request then does not fail with
+	// refusal, expired or foreignErr.
+	succeeded bool
 
-	withoutRow []rescind.Revocation // see endWithoutRow
-	shortfall  error                // see fallShort
+	refusal error // refusal is the answer if no token succeeds. It is a 401 only if no token may still be valid.
+	expired error // expired is the error of a token that was refused as expired, or nil.
+
+	foreign    []foreignToken // foreign lists the request's access tokens for other audiences.
+	foreignErr error          // foreignErr is the answer if there is such a token, and no token succeeds.
+
+	// withoutRow holds the revocations of sessions that package sessions cannot find in its database.
+	withoutRow []rescind.Revocation
+
+	// shortfall explains why a token could not log out everywhere, and has ended only some of the user's tokens.
+	shortfall error
 }
 
 // foreignToken is an access token for another audience.
@@ -146,7 +164,8 @@ type foreignToken struct {
 	verified *Verified
 }
 
-// note records the result for one token.
+// note records the result for one token. A 401 means that the token is invalid or has ended, so it becomes the answer
+// only if no other token succeeds. Any other error means that the token may stay valid, so it fails the logout.
 func (p *logoutPlanner) note(err error) {
 	switch {
 	case err == nil:
@@ -161,6 +180,23 @@ func (p *logoutPlanner) note(err error) {
 	}
 }
 
+// fallShort records answer as the reason why a token cannot log out everywhere. It returns a 401, so that note counts
+// the token neither as a success nor as a failure of the whole logout.
+func (p *logoutPlanner) fallShort(answer error) error {
+	p.shortfall = answer
+	return sessiontoken.ErrEnded
+}
+
+// reportShortfall makes p.shortfall the logout's error, unless the logout already has an error or another token ends
+// all of the user's tokens.
+func (p *logoutPlanner) reportShortfall() {
+	endsUser := func(step LogoutStep) bool { return step.Scope == rescind.ScopeSub && !step.limited }
+	if p.Err == nil && !slices.ContainsFunc(p.Steps, endsUser) {
+		p.Err = p.shortfall
+	}
+}
+
+// addToken adds the steps for one of OwnLogout.Tokens, and returns the result to pass to note.
 func (p *logoutPlanner) addToken(raw string, everywhere bool) error {
 	if p.alreadyEnds(raw, everywhere) {
 		return nil
@@ -170,19 +206,20 @@ func (p *logoutPlanner) addToken(raw string, everywhere bool) error {
 		return p.endWithoutRow(raw, err, everywhere)
 	}
 	if errors.Is(err, ErrType) || errors.Is(err, ErrAudience) {
+		// The token may still be a refresh token, or an access token for another service.
 		other, otherErr := p.verifier.Planner().verifyToLogOut(raw, anyRefreshToken)
-		if otherErr == nil && (other.Type == TypeRefresh || other.Type == typeIncomplete) {
+		if otherErr == nil && other.countsAsRefreshToken() {
 			p.holders = append(p.holders, other)
 			return p.endOnlySession(other, everywhere)
 		}
 		if otherErr == nil {
 			p.foreign = append(p.foreign, foreignToken{raw: raw, verified: other})
 			p.foreignErr = err
-			return ErrAudience // PlanLogout judges this token when it knows all steps.
+			return ErrAudience // The logout of another token may cover this one; see spareForeign.
 		}
 	}
 	if err == errSignerRevoked {
-		p.confirmSigner(t)
+		p.repeatSignerRevocation(t)
 	}
 	if err != nil {
 		return err
@@ -197,7 +234,7 @@ func (p *logoutPlanner) addToken(raw string, everywhere bool) error {
 // spareForeign lists the tokens for other audiences that stay valid, and warns of them.
 func (p *logoutPlanner) spareForeign() {
 	for _, foreign := range p.foreign {
-		if p.livesOn(foreign.verified) {
+		if p.staysValid(foreign.verified) {
 			p.Spared = append(p.Spared, foreign.raw)
 		}
 	}
@@ -206,8 +243,8 @@ func (p *logoutPlanner) spareForeign() {
 	}
 }
 
-// livesOn reports whether t, a token for another audience, is still valid after the plan's steps.
-func (p *logoutPlanner) livesOn(t *Verified) bool {
+// staysValid reports whether t, a token for another audience, is still valid after the plan's steps.
+func (p *logoutPlanner) staysValid(t *Verified) bool {
 	endsToken := func(step LogoutStep) bool {
 		hasName := step.Issuer == t.Token.Issuer && step.ID != "" && step.ID == t.Token.Value(step.Scope)
 		return hasName && step.Scope != rescind.ScopeJTI && !step.limited
@@ -215,11 +252,19 @@ func (p *logoutPlanner) livesOn(t *Verified) bool {
 	return t.lastExpiry().After(t.at) && !slices.ContainsFunc(p.Steps, endsToken)
 }
 
-// anyRefreshToken admits every token that can be a refresh token. Some issuers mark only their access tokens, or
-// neither kind. The audience is often the issuer itself.
+// anyRefreshToken relaxes a logout's checks for a token that may be a refresh token. It accepts a token that lacks the
+// issuer's RequireClaims, because some issuers mark only their access tokens. It accepts any audience, because the
+// audience of a refresh token is often the issuer itself.
 var anyRefreshToken = Inspection{Types: []string{typeIncomplete}, AnyAudience: true}
 
-// endOnlySession ends the session of t. That does not satisfy a request to log out everywhere.
+// countsAsRefreshToken reports whether v is marked as a refresh token, or lacks the claims that mark its issuer's
+// access tokens.
+func (v *Verified) countsAsRefreshToken() bool {
+	return v.Type == TypeRefresh || v.Type == typeIncomplete
+}
+
+// endOnlySession ends the session of t. If the request was to log out everywhere, that is not enough, so endOnlySession
+// also records a refusal and returns a 401.
 func (p *logoutPlanner) endOnlySession(t *Verified, everywhere bool) error {
 	err := p.endSession(t)
 	if err == nil && everywhere {
@@ -233,13 +278,13 @@ func (p *logoutPlanner) endOnlySession(t *Verified, everywhere bool) error {
 	return err
 }
 
-// confirmSigner repeats the revocation of t's signing key or issuer, so that the refusal of t rests on a confirmed
-// record. It skips a withdrawal, which a repeat would extend.
-func (p *logoutPlanner) confirmSigner(t *Verified) {
+// repeatSignerRevocation adds a step that stores the existing revocation of t's signing key or issuer again. The client
+// is about to be told that t is revoked, and the existing record may not have been confirmed. The withdrawal of an
+// issuer is not repeated, because that would extend it.
+func (p *logoutPlanner) repeatSignerRevocation(t *Verified) {
 	for _, f := range p.verifier.signerRecords(t) {
 		expiry := min(f.Record.ExpiresAt, rescind.MillisOf(t.at.Add(p.verifier.clusterLifetime()))).Time()
-		isWithdrawal := f.Scope == rescind.ScopeIss && f.Record.IssuedBefore == rescind.Ever
-		if !isWithdrawal && expiry.After(t.at) {
+		if !f.withdrawsIssuer() && expiry.After(t.at) {
 			r := rescind.Revocation{Key: f.key, IssuedBefore: f.Record.IssuedBefore.Time(), ExpiresAt: expiry}
 			p.add(LogoutStep{Revocation: r})
 			return
@@ -249,18 +294,21 @@ func (p *logoutPlanner) confirmSigner(t *Verified) {
 
 // endSession adds the revocation of t's session, or of t if it has none.
 func (p *logoutPlanner) endSession(t *Verified) error {
-	if !t.withinLifetimeAfterExpiry() {
+	if !t.canEndSession() {
 		return errExpired
 	}
 	r := t.Session()
-	if !t.canEnd(r) { // t has expired and has no session. Some issuers give its refresh token the same jti.
+	if !t.canEnd(r) {
+		// t has expired and has no session, so r would already have expired too. Some issuers give the refresh token
+		// the same jti, so the record is extended to cover that token.
 		r.ExpiresAt = r.ExpiresAt.Add(p.verifier.clusterLifetime())
 	}
 	p.add(t.ByHolder(r))
 	return nil
 }
 
-// endSubject adds the revocation of t's subject, as far as t may ask for it.
+// endSubject adds the revocation of t's subject. If t has already ended, the revocation spares later logins. If no safe
+// cutoff is known for such a token, endSubject ends only its session, and returns the token's refusal.
 func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
 	cutoff, fallsShort, err := p.verifier.Planner().cutoffFor(raw, t)
 	if errors.Is(err, ErrPredated) || errors.Is(err, ErrRevoked) {
@@ -275,7 +323,9 @@ func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
 		// The expiry does not depend on the time of the request, so that every repeat yields the same record.
 		lifetime := p.verifier.clusterLifetime()
 		expiry := max(cutoff.Add(lifetime), rescind.MillisOf(t.lastExpiry()))
-		r.IssuedBefore, r.ExpiresAt = cutoff.Time(), min(expiry, rescind.MillisOf(t.at.Add(lifetime))).Time()
+		latestAllowed := rescind.MillisOf(t.at.Add(lifetime))
+		r.IssuedBefore = cutoff.Time()
+		r.ExpiresAt = min(expiry, latestAllowed).Time()
 		if !r.ExpiresAt.After(t.at) {
 			return errExpired
 		}
@@ -289,6 +339,8 @@ func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
 	return nil
 }
 
+// addRefreshToken adds the steps for OwnLogout.RefreshToken, and records the result. It runs after addToken, because
+// the refresh token must belong to the same user as those tokens.
 func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
 	if p.alreadyEnds(raw, everywhere) {
 		p.EndsRefreshToken = true
@@ -300,7 +352,7 @@ func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
 	}
 	switch {
 	case err == errSignerRevoked:
-		p.confirmSigner(t)
+		p.repeatSignerRevocation(t)
 		p.note(err)
 	case lacksRow(err):
 		p.note(p.endWithoutRow(raw, err, everywhere))
@@ -313,7 +365,7 @@ func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
 	case !slices.ContainsFunc(p.holders, t.mayShareUser):
 		p.Err = cmp.Or(p.Err, errRefreshToken("it belongs to another user"))
 		return
-	case everywhere && p.speaksForUser(raw, t):
+	case everywhere && p.mayEndSubject(raw, t):
 		p.note(p.endSubject(raw, t))
 	default:
 		p.note(p.endOnlySession(t, everywhere))
@@ -321,9 +373,9 @@ func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
 	p.EndsRefreshToken = true
 }
 
-// speaksForUser reports whether the refresh token t could ask for "log out everywhere" by itself, and for the same
+// mayEndSubject reports whether the refresh token t could ask for "log out everywhere" by itself, and for the same
 // subject as one of the request's other tokens.
-func (p *logoutPlanner) speaksForUser(raw string, t *Verified) bool {
+func (p *logoutPlanner) mayEndSubject(raw string, t *Verified) bool {
 	_, err := p.verifier.Planner().verifyToLogOut(raw, Inspection{})
 	return err == nil && slices.ContainsFunc(p.holders, func(h *Verified) bool {
 		return t.Token.Subject != "" && h.Token.Issuer == t.Token.Issuer && h.Token.Subject == t.Token.Subject
@@ -347,7 +399,7 @@ func (v *Verified) mayShareUser(holder *Verified) bool {
 	if v.Token.Subject == holder.Token.Subject {
 		return true
 	}
-	// compare returns whether both tokens have the claim, and whether its values differ then.
+	// compare reports whether both tokens have the claim, and if so, whether the values differ. 7 equals "7".
 	compare := func(path string) (both, differ bool) {
 		ours, theirs := v.Claim(path), holder.Claim(path)
 		both = path != "" && ours != nil && theirs != nil
@@ -374,13 +426,15 @@ func (p *logoutPlanner) add(step LogoutStep) {
 		return
 	}
 	held := &p.Steps[i]
-	held.Before, held.TokenLasts = append(held.Before, step.Before...), max(held.TokenLasts, step.TokenLasts)
+	held.Before = append(held.Before, step.Before...)
+	held.TokenLasts = max(held.TokenLasts, step.TokenLasts)
 	switch {
 	case held.limited == step.limited:
 		held.IssuedBefore = duration.Later(held.IssuedBefore, step.IssuedBefore)
 		held.ExpiresAt = duration.Later(held.ExpiresAt, step.ExpiresAt)
-	case held.limited:
-		held.Revocation, held.limited = step.Revocation, false
+	case held.limited: // A step that covers all tokens replaces one that spares later logins.
+		held.Revocation = step.Revocation
+		held.limited = false
 	}
 }
 
@@ -396,9 +450,8 @@ func (p *logoutPlanner) addWarnings() {
 // otherKindWarning returns the warning for a logout that presents only access tokens or only refresh tokens, and may
 // leave the login's tokens of the other kind valid. It returns "" for all other logouts.
 func (p *logoutPlanner) otherKindWarning() string {
-	isRefresh := func(t *Verified) bool { return t.Type == TypeRefresh || t.Type == typeIncomplete }
-	isAccess := func(t *Verified) bool { return !isRefresh(t) }
-	hasRefresh := p.EndsRefreshToken || slices.ContainsFunc(p.holders, isRefresh)
+	isAccess := func(t *Verified) bool { return !t.countsAsRefreshToken() }
+	hasRefresh := p.EndsRefreshToken || slices.ContainsFunc(p.holders, (*Verified).countsAsRefreshToken)
 	hasAccess := slices.ContainsFunc(p.holders, isAccess)
 	if p.Ends == rescind.ScopeSub || (hasAccess && hasRefresh) {
 		return ""

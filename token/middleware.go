@@ -143,10 +143,10 @@ type middleware struct {
 // connection that it has hijacked. The context never ends for these reasons in the request's first second, and never
 // for an expiry or a refresh. [OutliveLogout] turns this off, and [EndWithToken] extends it.
 //
-// A handler that has used such an ended context may have returned early, so its client gets no clean success. If the
-// response has not begun, the [ErrorHandler] answers. Otherwise the transfer breaks. Middleware leaves these alone: an
-// error or redirect, a body with Content-Length, an event stream, a hijacked connection, and the answer of a handler
-// that has passed the request's context to a logout.
+// If the context ends in this way, the handler may return early, and its client must not mistake the partial response
+// for a complete one. If the response has not begun, the [ErrorHandler] answers. Otherwise Middleware breaks the
+// transfer. It leaves these responses alone: an error or redirect, a body with Content-Length, an event stream, a
+// hijacked connection, and the answer of a handler that has passed the request's context to a logout.
 //
 // A request can ask for a fresher check with [VersionHeader] and [MaxStalenessHeader]. A version delays the request
 // for as long as the Checker's WaitFor blocks.
@@ -179,7 +179,8 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 	verified, err := m.verifier.Observe(r.Context(), func() (*Verified, error) { return m.admit(r, usable) })
 	if err != nil {
 		mayHaveDeadCookie := Status(err) == http.StatusUnauthorized || errors.Is(err, ErrRequest)
-		if mayHaveDeadCookie && usable == nil { // Another site must not be able to delete a cookie.
+		isCrossSite := usable != nil
+		if mayHaveDeadCookie && !isCrossSite { // Another site must not be able to delete a cookie.
 			m.verifier.ClearDeadCookies(w.Header(), r, m.places, m.optional)
 		}
 		m.refuse(w, r, err)
@@ -211,7 +212,9 @@ func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	m.onError(w, r, err)
 }
 
-// admit verifies the token of r and checks the route's requirements. usable is as for Places.ReadUsable.
+// admit verifies the tokens of r and checks the route's requirements. It returns nil, nil for an anonymous request on
+// an optional route. usable holds the only headers that may identify the caller of a cross-site request, and is nil if
+// all headers may.
 func (m *middleware) admit(r *http.Request, usable http.Header) (*Verified, error) {
 	fresh := m.fresh.Tighten(r.Header[VersionHeader], r.Header[MaxStalenessHeader])
 	found, err := m.places.ReadUsable(r, usable)

@@ -64,7 +64,7 @@ func (s Schemes) TokenOf(values []string) (string, error) {
 // cutScheme splits a header's value after its first word. A tab ends that word too. Some backends split there, so such
 // a header must not count as one without a token.
 func cutScheme(value string) (scheme, rest string) {
-	for i := range len(value) { // strings.IndexAny takes longer to prepare than this loop takes to pass a scheme.
+	for i := range len(value) { // For a word as short as a scheme, this loop is faster than strings.IndexAny.
 		if value[i] == ' ' || value[i] == '\t' {
 			return value[:i], strings.Trim(value[i:], " ")
 		}
@@ -99,9 +99,11 @@ func (s Schemes) FromHeader(name string) Extractor {
 	}
 }
 
+// accepts reports whether a header with this scheme carries a token.
 func (s Schemes) accepts(scheme string) bool {
 	is := func(name string) bool { return strings.EqualFold(scheme, name) }
-	return len(s) == 0 && is("Bearer") || slices.ContainsFunc(s, is) || is("DPoP")
+	isDefault := len(s) == 0 && is("Bearer")
+	return isDefault || slices.ContainsFunc(s, is) || is("DPoP")
 }
 
 // FromHeader takes the token from the named header, whose entire value is the token. [Schemes.FromHeader] also

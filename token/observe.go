@@ -38,7 +38,7 @@ var resultNames = [numResults]string{
 // String returns the label of the result in metrics.
 func (r Result) String() string { return resultNames[r] }
 
-// isUndecided reports whether the result leaves open if the token is valid.
+// isUndecided reports whether the check could not determine whether the token is valid.
 func (r Result) isUndecided() bool {
 	return r == ResultStale || r == ResultBehind || r == ResultUnknown
 }
@@ -109,9 +109,10 @@ func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error))
 	return verified, err
 }
 
-// CountUnavailable counts the error of a check if its status is 503. It replaces Observe at an entrance that cannot
-// tell an access token from an ID token, because Observe learns from each accepted token what logouts must end. It is
-// not for applications.
+// CountUnavailable counts the error of a check if its status is 503. It is not for applications.
+//
+// An endpoint that cannot tell an access token from an ID token calls it in place of Observe. Observe treats each
+// accepted token as an access token, and learns from its claims what logouts must revoke.
 func (v *Verifier) CountUnavailable(err error) {
 	if err != nil && Status(err) == http.StatusServiceUnavailable {
 		v.results[ResultOf(err)].Add(1)
@@ -124,7 +125,8 @@ type CheckStats struct {
 	Results map[Result]uint64 // has an entry for every Result
 	Times   rescind.Histogram // durations, sampled from one check in 1,024
 
-	// Unavailable counts the checks that got 503 for a cause that no client can bring about.
+	// Unavailable counts the checks that got 503 because of a fault in the node or an issuer. It omits each 503 that a
+	// client can provoke, for example by naming an unknown key.
 	Unavailable uint64
 }
 

@@ -16,8 +16,11 @@ import (
 // refusalKeptFor is how long Readiness reports a check that got 503.
 const refusalKeptFor = 5 * time.Minute
 
-// Readiness returns what the verifier adds to the state of its node. Until the issuers have passed their comparison
-// with the list, it may wait for the node's database, as a check does. It is not for applications.
+// Readiness returns the verifier's own reasons for answering checks with 503, which add to the state of its node. It is
+// not for applications.
+//
+// At startup, the configured issuers are compared with those recorded in the revocation list. Until they have passed
+// that comparison, Readiness may wait for the node's database, as a check does.
 func (v *Verifier) Readiness() readiness.State {
 	state := readiness.State{LacksKeys: v.lacksAllKeys(), Mismatch: v.names.Mismatch()}
 	if refused := v.recentRefusal(); refused != nil {
@@ -30,6 +33,8 @@ func (v *Verifier) Readiness() readiness.State {
 	return state
 }
 
+// lacksAllKeys reports whether every issuer of access tokens fetches its keys from a URL, and none has a key. It is
+// false if there is no such issuer.
 func (v *Verifier) lacksAllKeys() bool {
 	lacks := false
 	for _, t := range v.trust.Load().issuers {
@@ -45,7 +50,8 @@ func (v *Verifier) lacksAllKeys() bool {
 }
 
 // needsOperator reports whether refused is a 503 that no client can cause while the node and its issuers are healthy.
-// The status and the alert both go by it. A cause that is not listed here needs the operator.
+// Both Readiness and CheckStats.Unavailable report only such errors. A 503 needs the operator unless a case below
+// exempts it.
 func needsOperator(refused *Error) bool {
 	switch {
 	case Status(refused) != http.StatusServiceUnavailable:
@@ -54,15 +60,17 @@ func needsOperator(refused *Error) bool {
 		return false
 	case errors.Is(refused, ErrUnknownKey): // Any client can name an unknown key, but none can make a fetch fail.
 		return errors.Is(refused, errKeysUnreachable)
-	case errors.Is(refused, ErrStatus): // The first token that refers to a list gets 503 too.
+	case errors.Is(refused, ErrStatus): // A healthy node also answers 503 until it has first fetched a status list.
 		return errors.Is(refused, statuslists.ErrUnreachable) || errors.Is(refused, statuslists.ErrTooMany)
 	}
 	return true
 }
 
-// meansNodeIsNotReady reports whether the node's own status shows the cause of refused for as long as it lasts.
-func meansNodeIsNotReady(refused *Error) bool {
-	return refused == errClock || refused.Check == "revocation" && errors.Is(refused, ErrNotReady)
+// isShownByNodeStatus reports whether the node's own status shows the cause of refused for as long as that cause lasts.
+// Readiness need not remember such an error.
+func isShownByNodeStatus(refused *Error) bool {
+	isListNotReady := refused.Check == "revocation" && errors.Is(refused, ErrNotReady)
+	return refused == errClock || isListNotReady
 }
 
 // lastRefusal holds the latest refusal that Readiness may report. Its zero value holds none.
@@ -80,12 +88,12 @@ func (v *Verifier) noteRefusal(err error) {
 		return
 	}
 	v.unavailable.Add(1)
-	if meansNodeIsNotReady(refused) {
+	if isShownByNodeStatus(refused) {
 		return
 	}
 
 	last := &v.lastRefusal
-	if !last.mu.TryLock() { // The cause of the check that holds the lock is as good.
+	if !last.mu.TryLock() { // A check must not wait, and the error of any other failing check serves as well.
 		return
 	}
 	defer last.mu.Unlock()
@@ -93,15 +101,15 @@ func (v *Verifier) noteRefusal(err error) {
 	last.at = v.config.Now()
 }
 
-// forgetRefusal is for a change of the issuers' settings, which may have removed the cause.
+// forgetRefusal clears the remembered error. It runs when the issuers' settings change, which may remove the cause.
 func (v *Verifier) forgetRefusal() {
 	v.lastRefusal.mu.Lock()
 	defer v.lastRefusal.mu.Unlock()
 	v.lastRefusal.err = nil
 }
 
-// recentRefusal returns the latest refusal that needs the operator. It returns nil if the cause is over, or if the
-// node's status already reports it.
+// recentRefusal returns the error that noteRefusal has last remembered. It returns nil if that error is older than
+// refusalKeptFor, or if the keys or status lists that were unreachable have since been fetched.
 func (v *Verifier) recentRefusal() *Error {
 	last := &v.lastRefusal
 	last.mu.Lock()

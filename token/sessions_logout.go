@@ -1,6 +1,7 @@
 package token
 
-// This file holds the steps of a logout that falls short, and those that only package sessions needs.
+// This file plans the logout of the opaque refresh tokens of package sessions. That package keeps one database row for
+// each session, and only the row tells whose session it is.
 
 import (
 	"slices"
@@ -17,22 +18,9 @@ var errUserUnknown = &problem.Error{
 		"unknown; log in again, and then log out everywhere",
 }
 
-// fallShort notes why a token cannot log out everywhere, and returns the result for that token.
-func (p *logoutPlanner) fallShort(answer error) error {
-	p.shortfall = answer
-	return sessiontoken.ErrEnded
-}
-
-// reportShortfall makes that reason the logout's error, unless another token ends all of the user's tokens.
-func (p *logoutPlanner) reportShortfall() {
-	endsUser := func(step LogoutStep) bool { return step.Scope == rescind.ScopeSub && !step.limited }
-	if p.Err == nil && !slices.ContainsFunc(p.Steps, endsUser) {
-		p.Err = p.shortfall
-	}
-}
-
-// alreadyEnds reports whether raw is a refresh token of package sessions, and the plan has all that it could ask for.
-// A logout that also has its access token thus needs no query, and works while the table is locked.
+// alreadyEnds reports whether raw is a refresh token of package sessions, and the plan already revokes its session, or
+// its user if everywhere is set. A logout that includes the session's access token thus needs no database query, and
+// works while the table of sessions is locked.
 func (p *logoutPlanner) alreadyEnds(raw string, everywhere bool) bool {
 	finder := p.verifier.sessionFinder()
 	if finder == nil {
@@ -55,9 +43,10 @@ func (p *logoutPlanner) alreadyEnds(raw string, everywhere bool) bool {
 func lacksRow(err error) bool { return err == sessiontoken.ErrNoRow || err == sessiontoken.ErrEnded }
 
 // endWithoutRow ends the session of a refresh token that has no row. A failover or a restore may have lost that row,
-// and the session's access token would still pass. cause is the error that lacksRow has recognised.
+// and the session's access token would still pass. cause is sessiontoken.ErrNoRow, or sessiontoken.ErrEnded if the list
+// already has the session's logout.
 //
-// A session that has ended gets its record again, because the first one may be unconfirmed.
+// The session is revoked again even after ErrEnded, because the first record may be unconfirmed.
 func (p *logoutPlanner) endWithoutRow(raw string, cause error, everywhere bool) error {
 	finder := p.verifier.sessionFinder()
 	revocation, err := finder.RevocationWithoutRow(finder.SessionID(raw))
@@ -79,8 +68,8 @@ func (p *logoutPlanner) endWithoutRow(raw string, cause error, everywhere bool) 
 	return nil
 }
 
-// addStepsWithoutRow adds the results of endWithoutRow. It runs last, because merging a brief record into the step of
-// an access token would shorten that step.
+// addStepsWithoutRow adds the revocations that endWithoutRow has collected. They expire early, so merging one into the
+// step of an access token would shorten that step. addStepsWithoutRow therefore runs after all tokens have been added.
 func (p *logoutPlanner) addStepsWithoutRow() {
 	for _, revocation := range p.withoutRow {
 		hasKey := func(step LogoutStep) bool { return step.Key == revocation.Key }

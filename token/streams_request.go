@@ -1,6 +1,6 @@
 package token
 
-// This file ends the context of a GET behind Middleware at the logout.
+// This file cancels the context of a running GET behind Middleware when the request's token is logged out.
 
 import (
 	"context"
@@ -14,7 +14,8 @@ import (
 	"rescind/internal/protocol/nodeapi"
 )
 
-// logoutGrace is the age below which no logout ends a request. Ordinary requests thus finish, and need no watch.
+// logoutGrace is how long a request runs before a logout can cancel it. Ordinary requests finish within that time, so
+// they are never interrupted, and need no watch.
 const logoutGrace = time.Second
 
 // OutliveLogout keeps a logout, and a node that cannot decide, from ending the context of a GET; see [Middleware]. Use
@@ -49,9 +50,10 @@ func (m *middleware) serveAdmitted(w http.ResponseWriter, r *http.Request, v *Ve
 	next.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// logoutContext holds a token as the result of NewContext does. It ends with its parent, or when its token is logged
-// out or its node refuses checks. It does nothing until the first call of Done or Err, so it costs a handler that never
-// waits no further allocation.
+// logoutContext is the context of a GET behind Middleware. FromContext finds the request's token in it. It ends when
+// its parent ends, when the token is logged out, or when the node refuses checks.
+//
+// The watch starts only at the first call of Done or Err. A handler that calls neither causes no further allocation.
 type logoutContext struct {
 	secret.Named[*logoutContext]
 
@@ -69,10 +71,15 @@ type logoutContext struct {
 
 // logoutWatch is the part of a logoutContext that a waiting handler needs.
 type logoutWatch struct {
-	link         detachableParent
-	ctx          context.Context // a child of link
-	cancel       context.CancelCauseFunc
-	watching     context.Context // a child of ctx; the token is watched until it ends
+	// link connects ctx to the request's original context, in a way that leave can undo.
+	link detachableParent
+
+	// ctx is a child of link, and supplies the Done and Err of the logoutContext. A logout calls cancel.
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+
+	// watching is a child of ctx. The token is watched until watching ends, so stopWatching does not cancel ctx.
+	watching     context.Context
 	stopWatching context.CancelFunc
 }
 
@@ -138,26 +145,32 @@ func (c *logoutContext) watchToken(w *logoutWatch) {
 		}
 	}
 	watcher := c.val.verifier.node.Watcher()
-	context.AfterFunc(w.watching, c.val.openStreams(watcher, end, watchList))
+	context.AfterFunc(w.watching, c.val.openStreams(watcher, end, watchLogouts))
 }
 
-// leave runs when the middleware returns. It does not end c, because some routers call their handler only afterwards.
+// leave runs when the middleware returns. It does not cancel c, because some routers call their handler only
+// afterwards.
 //
-// net/http ends the parent with the request, which releases the watch. Any other parent may never end, as in fasthttp,
-// so leave releases what the handler has started.
+// net/http cancels the parent context at the end of the request, which releases the watch. Another server's context may
+// never end, as in fasthttp, so leave then releases the watch itself.
 func (c *logoutContext) leave() {
 	w := c.watch.Load()
 	if w == nil {
 		return
 	}
-	if endsWithRequest := c.Context.Done() != nil && c.Context.Value(http.ServerContextKey) != nil; !endsWithRequest {
+
+	parentEndsWithRequest := c.Context.Done() != nil && c.Context.Value(http.ServerContextKey) != nil
+	if !parentEndsWithRequest {
 		w.stopWatching()
 		w.link.detach()
 	}
 }
 
-// detachableParent lets go of a child without cancelling it. Package context calls AfterFunc only for a parent of
-// another package, for which each child needs a goroutine.
+// detachableParent wraps a parent context so that its one child can be unregistered without being cancelled.
+//
+// If the parent's cancellation is not implemented by package context, that package registers the child through the
+// method AfterFunc. The registration may need a goroutine, which would leak if the parent never ended. detach undoes
+// the registration.
 type detachableParent struct {
 	context.Context
 	stop func() bool // nil unless AfterFunc has been called
@@ -174,14 +187,15 @@ func (p *detachableParent) detach() {
 	}
 }
 
-// isLogoutOrRefusal reports whether a check has failed because of a logout or the state of the node. An expiry, a
-// rotation and a forced refresh leave the user logged in.
+// isLogoutOrRefusal reports whether a check has failed because of a logout, or because the node cannot decide. It is
+// false for an expiry, a rotation and a forced refresh, which all leave the user logged in.
 func isLogoutOrRefusal(err error) bool {
-	isLogout := errors.Is(err, ErrRevoked) && !errors.Is(err, ErrReused) || errors.Is(err, ErrPredated)
+	isLogout := (errors.Is(err, ErrRevoked) && !errors.Is(err, ErrReused)) || errors.Is(err, ErrPredated)
 	return isLogout || isUndecided(err)
 }
 
-// checkList asks only the node about v, whose signature and times it takes for granted.
+// checkList looks v up in the revocation list again, without checking its signature or its expiry. It returns an error
+// only if the token is logged out, or the node cannot decide.
 func (v *Verified) checkList() error {
 	options := verifyOptions{checkTerms: v.terms}
 	options.purpose = forStream

@@ -15,7 +15,7 @@ import (
 // revocationMark records whether a handler has revoked anything with its request's context.
 type revocationMark struct{ hasRevoked atomic.Bool }
 
-// mark sets m, and the marks of the middleware further out, which parent holds.
+// mark records a revocation in m. It also notifies any outer middleware, whose own mark is in the context parent.
 func (m *revocationMark) mark(parent context.Context) {
 	m.hasRevoked.Store(true)
 	nodeapi.NoteRevocation(parent)
@@ -57,7 +57,8 @@ func (c *tokenContext) interruption() error {
 	return context.Cause(c.Context)
 }
 
-// interruption is like the method of tokenContext.
+// interruption returns the cause of the context's end, unless the handler has never called Done or Err, or has itself
+// revoked something.
 func (c *logoutContext) interruption() error {
 	w := c.watch.Load()
 	if w == nil || c.hasRevoked.Load() {
@@ -66,8 +67,9 @@ func (c *logoutContext) interruption() error {
 	return context.Cause(w.ctx)
 }
 
-// endResponse runs when the handler has returned or panicked. If the token or the node has interrupted the handler, the
-// client gets an error's status or a broken transfer.
+// endResponse runs when the handler has returned or panicked. If a failed check has cancelled the handler's context,
+// the response may be incomplete. The client then gets an error status, or a broken transfer if the response has begun.
+// [Middleware] lists the responses that are left alone.
 func (m *middleware) endResponse(w http.ResponseWriter, r *http.Request, ctx interface{ interruption() error }) {
 	cause := ctx.interruption()
 	if _, isRefusal := errors.AsType[*Error](cause); isRefusal {

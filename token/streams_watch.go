@@ -57,7 +57,7 @@ func EndWithToken(w Watcher) Option {
 // node that distrusts the clock when the token expires, and an [AliveWatcher] that has stopped.
 func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	release := v.openStreams(w, cancel, watchAll)
+	release := v.openStreams(w, cancel, watchEverything)
 	stopRelease := context.AfterFunc(ctx, release)
 	return ctx, func() {
 		stopRelease()
@@ -66,19 +66,20 @@ func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Contex
 	}
 }
 
-// extent says what a stream watches.
-type extent bool
+// watchScope selects the events that end a stream.
+type watchScope bool
 
 const (
-	watchAll  extent = false // everything that can make the token's check fail
-	watchList extent = true  // only the token's revocations and the state of the node, also after the expiry
+	watchEverything watchScope = false // everything that can make the token's check fail
+	watchLogouts    watchScope = true  // only the token's revocations and the state of the node, also after the expiry
 )
 
-// openStreams watches v and its other tokens until the caller calls release.
-func (v *Verified) openStreams(w Watcher, end context.CancelCauseFunc, e extent) (release func()) {
-	own := &stream{end: end, watcher: w, extent: e}
+// openStreams watches v and the tokens from WithOthers until the caller calls release. It calls end with the error of a
+// token that stops being valid.
+func (v *Verified) openStreams(w Watcher, end context.CancelCauseFunc, scope watchScope) (release func()) {
+	own := &stream{end: end, watcher: w, scope: scope}
 	own.open(v)
-	others := v.watchOthers(w, end, e)
+	others := v.watchOthers(w, end, scope)
 	return func() {
 		own.release()
 		for _, other := range others {
@@ -88,14 +89,14 @@ func (v *Verified) openStreams(w Watcher, end context.CancelCauseFunc, e extent)
 }
 
 // watchOthers opens a stream for each live token from WithOthers. It calls end when VerifyOthers would refuse one.
-func (v *Verified) watchOthers(w Watcher, end context.CancelCauseFunc, e extent) (streams []*stream) {
+func (v *Verified) watchOthers(w Watcher, end context.CancelCauseFunc, scope watchScope) (streams []*stream) {
 	if v.others.Get() == nil || v.verifier == nil {
 		return nil
 	}
 	terms := v.terms
 	terms.purpose = forOtherToken
 	for _, raw := range *v.others.Get() {
-		s := &stream{watcher: w, extent: e, end: func(cause error) {
+		s := &stream{watcher: w, scope: scope, end: func(cause error) {
 			if !isHarmless(raw, cause) {
 				end(cause)
 			}
@@ -113,36 +114,47 @@ func (v *Verified) watchOthers(w Watcher, end context.CancelCauseFunc, e extent)
 
 // stream watches one token for a call of UntilRevoked, or for a logoutContext.
 type stream struct {
-	end     context.CancelCauseFunc // end takes none of the locks below, so a Watcher may call it under its own.
+	// end reports why the token has stopped being valid. It takes none of the stream's locks, so a Watcher may call it
+	// while holding its own lock.
+	end context.CancelCauseFunc
+
 	watcher Watcher
-	extent  extent
+	scope   watchScope
 
 	// mu guards the fields below. It is taken before streamSet.mu.
 	mu        sync.Mutex
 	token     *Verified    // token is the result of the latest check, or nil after release.
 	watches   []func()     // Each function stops the watch of one of the token's names.
-	expiry    *time.Timer  // expiry is nil for watchList.
+	expiry    *time.Timer  // expiry is nil for watchLogouts.
 	stopAlive func() bool  // stopAlive is nil unless watcher is an AliveWatcher.
 	group     *streamGroup // group is nil if the check cannot be repeated.
 }
 
+// open starts everything that can end the stream of v: the watches for revocations, the expiry timer if the scope needs
+// one, and the periodic test in the verifier's streamSet.
 func (s *stream) open(v *Verified) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.token = v
 	if a, ok := s.watcher.(AliveWatcher); ok {
 		s.stopAlive = context.AfterFunc(a.Alive(), func() { s.end(errWatcherStopped) })
 	}
 	s.watchNames()
-	if s.extent == watchList {
-		ofNode := premises{extent: watchList, acceptStale: v.terms.acceptStale, maxStaleness: v.terms.maxStaleness}
-		v.verifier.fileStream(s, ofNode)
+
+	if s.scope == watchLogouts {
+		v.verifier.moveToGroup(s, assumptions{
+			scope:        watchLogouts,
+			acceptStale:  v.terms.acceptStale,
+			maxStaleness: v.terms.maxStaleness,
+		})
 		s.checkList()
 		return
 	}
+
 	s.expiry = time.AfterFunc(v.timeLeft(), func() { s.end(expiredAt(v.nodeOfStream(s.watcher))) })
-	if v.signed.Get() != nil {
-		v.verifier.fileStream(s, premises{})
+	if canRepeatCheck := v.signed.Get() != nil; canRepeatCheck {
+		v.verifier.moveToGroup(s, assumptions{}) // The next tick checks the token, and finds its real group.
 	}
 }
 
@@ -157,8 +169,11 @@ func (s *stream) watchNames() {
 	var watches []func()
 	watch := func(n name) {
 		watches = append(watches, w.WatchToken(n.Token, func() {
-			if v.isNarrowed(checker, n) && askList(checker, v) != rescind.Revoked {
-				time.AfterFunc(0, s.watchAgain) // The caller may hold s.mu.
+			// The logout of another token with the same jti triggers this watch too. The stream then goes on, and
+			// watches the narrow names of its own token.
+			concernsOtherToken := v.isNarrowed(checker, n) && askList(checker, v) != rescind.Revoked
+			if concernsOtherToken {
+				time.AfterFunc(0, s.watchAgain) // A direct call could deadlock, because the caller may hold s.mu.
 			} else {
 				revoked()
 			}
@@ -171,7 +186,7 @@ func (s *stream) watchNames() {
 	for _, exception := range v.exceptions() {
 		watches = append(watches, v.watchAsOther(w, exception, revoked))
 	}
-	if s.extent == watchAll {
+	if s.scope == watchEverything {
 		watches = append(watches, s.watchRotation(revoked)...)
 		watches = append(watches, s.watchForcedRefresh()...)
 	}
@@ -182,7 +197,10 @@ func (s *stream) watchNames() {
 // watchRotation ends the stream when a rotation retires s.token. It returns the functions that stop those watches.
 func (s *stream) watchRotation(revoked func()) (watches []func()) {
 	v := s.token
-	if v.rotation == nil || v.verifier.config.Checker == nil || v.terms.purpose == forOtherToken && v.Type == TypeRefresh {
+
+	// A check tolerates a retired refresh token beside the request's main token, so the stream does too.
+	isExtraRefreshToken := v.terms.purpose == forOtherToken && v.Type == TypeRefresh
+	if v.rotation == nil || v.verifier.config.Checker == nil || isExtraRefreshToken {
 		return nil
 	}
 	checker := v.verifier.config.Checker
@@ -194,7 +212,9 @@ func (s *stream) watchRotation(revoked func()) (watches []func()) {
 			case v.isRetired():
 				s.end(errRetired)
 			default:
-				time.AfterFunc(streamTick, s.watchAgain) // The pause matters if the watcher is ahead of the checker.
+				// The record concerns another token, or the checker does not have it yet. In the second case a new
+				// watch would fire at once, so the pause prevents a busy loop.
+				time.AfterFunc(streamTick, s.watchAgain)
 			}
 		}))
 	}
@@ -226,7 +246,7 @@ func (s *stream) checkAgain(clockStepped bool) {
 	if old == nil {
 		return
 	}
-	if s.extent == watchList {
+	if s.scope == watchLogouts {
 		s.checkList()
 		return
 	}
@@ -242,7 +262,7 @@ func (s *stream) checkAgain(clockStepped bool) {
 	if clockStepped || v.Token.ExpiresAt != old.Token.ExpiresAt {
 		s.expiry.Reset(v.timeLeft())
 	}
-	v.verifier.fileStream(s, p)
+	v.verifier.moveToGroup(s, p)
 }
 
 // checkList ends the stream if the node refuses its token. The caller holds s.mu.
@@ -252,7 +272,7 @@ func (s *stream) checkList() {
 	}
 }
 
-// release stops all that could end the stream. It may be called more than once.
+// release stops the stream's watches and timer, and removes it from its group. It may be called more than once.
 func (s *stream) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
