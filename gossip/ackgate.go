@@ -22,11 +22,13 @@ type ackGate struct {
 	unaware []*peer
 }
 
+// isOpen reports whether this node may acknowledge writes. It may unless some peer could miss them.
 func (g *ackGate) isOpen(now time.Duration) bool {
 	if g.witnessed {
 		return !slices.ContainsFunc(g.unaware, func(p *peer) bool { return g.remains(now, p) })
 	}
-	return !slices.ContainsFunc(g.peers.all(), func(p *peer) bool { return dependsOnEchoes(p) && !p.liveness.isRemoved() })
+	needsWitness := func(p *peer) bool { return dependsOnEchoes(p) && !p.liveness.isRemoved() }
+	return !slices.ContainsFunc(g.peers.all(), needsWitness)
 }
 
 // observeWitness records that p is a witness: p has confirmed a heartbeat of this node, and includes this node in its
@@ -50,6 +52,7 @@ func (g *ackGate) peerLeft(now time.Duration, p *peer) {
 	}
 }
 
+// remains reports whether p is still in the peer table and on the member list, and still depends on echoes.
 func (g *ackGate) remains(now time.Duration, p *peer) bool {
 	return dependsOnEchoes(p) && g.peers.get(p.origin) == p && g.peers.isListed(now, p)
 }

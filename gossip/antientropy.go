@@ -26,11 +26,11 @@ const (
 
 	// Records are grouped into buckets by expiry time. Anti-entropy normally skips the bucket that is expiring now, but
 	// a starting node needs that bucket's unexpired records and compares it too. The bucket may never match, because
-	// each node deletes expired records at its own pace. So the node gives up on it after comparing for the duration
-	// fruitlessFor, unless that has yielded at least as many unexpired records as the constant fruitful. fruitful is
-	// above zero because a few records are always in flight.
-	fruitlessFor = settle + time.Second
-	fruitful     = leafSize
+	// each node deletes expired records at its own pace. So the node stops comparing it after the duration
+	// expiringPatience, unless it has found at least minExpiringFound unexpired records there in that time. That
+	// minimum is above zero because a few records are always in flight.
+	expiringPatience = settle + time.Second
+	minExpiringFound = leafSize
 
 	// maxStreak limits the consecutive anti-entropy rounds with one peer. Without the limit, a peer that makes slow
 	// progress could keep this node from comparing with any other peer.
@@ -39,9 +39,9 @@ const (
 	// maxHops limits how many messages the two nodes exchange in one anti-entropy round.
 	maxHops = 32
 
-	// shortBy is the number of missing records above which a node downloads a snapshot, because that is cheaper than
-	// finding the records by anti-entropy.
-	shortBy = 1 << 15
+	// snapshotThreshold is the number of missing records above which a node downloads a snapshot, because that is
+	// cheaper than finding the records by anti-entropy.
+	snapshotThreshold = 1 << 15
 )
 
 // antiEntropy finds and repairs the differences that sequence numbers cannot reveal: a skipped apply, a flipped bit,
@@ -91,8 +91,8 @@ type antiEntropy struct {
 
 	// expiringTime is how long this starting node has spent comparing the records that are about to expire.
 	// expiringFound is how many missing records of that kind it has received in that time. The node normally stops
-	// comparing such records when expiringTime reaches fruitlessFor. Both fields are reset after a round if
-	// expiringFound has reached the constant fruitful.
+	// comparing such records when expiringTime reaches expiringPatience. Both fields are reset after a round if
+	// expiringFound has reached minExpiringFound.
 	expiringTime  time.Duration
 	expiringFound int
 
@@ -291,7 +291,7 @@ func (a *antiEntropy) startRound(now time.Duration, p *peer) {
 		number:           a.round.number + 1,
 		with:             p.origin,
 		active:           true,
-		includesExpiring: !a.caughtUp() && (a.replacesSnapshot() || a.expiringTime < fruitlessFor),
+		includesExpiring: !a.caughtUp() && (a.replacesSnapshot() || a.expiringTime < expiringPatience),
 		resume:           p.antiEntropy.cursor,
 		began:            now,
 		deadline:         now + compareWithin,
@@ -317,8 +317,9 @@ func (a *antiEntropy) choosePeer(now time.Duration) (best *peer) {
 
 // isLevelWith reports whether neither this node nor p is known to be behind the other.
 func (a *antiEntropy) isLevelWith(now time.Duration, p *peer) bool {
-	holdsOurs := p.current.vector.ackedUpTo()+maxBatch >= a.commits.durable() && !a.snapshot.isServing(now, p)
-	return p.current.stream.holdsToHead() && holdsOurs
+	lagsByOneBatchAtMost := p.current.vector.ackedUpTo()+maxBatch >= a.commits.durable()
+	isDownloading := a.snapshot.isServing(now, p)
+	return p.current.stream.holdsToHead() && lagsByOneBatchAtMost && !isDownloading
 }
 
 // prefers reports whether p is a better anti-entropy partner than q. The caller ensures that q.origin < p.origin. The
@@ -354,17 +355,30 @@ func (a *antiEntropy) continuesWith(p *peer) bool {
 // p's records, including those that are about to expire.
 func (a *antiEntropy) step(now time.Duration, p *peer, b *Compare) (identical bool) {
 	p.batchSize.setPeerLimit(b.Most)
-	ours := b.Hop%2 == 1
-	if ours && !a.acceptReply(now, p, b) || !ours && !acceptPeerStep(p, b) {
+	isOwnRound := b.Hop%2 == 1
+	var isAccepted bool
+	if isOwnRound {
+		isAccepted = a.acceptReply(now, p, b)
+	} else {
+		isAccepted = acceptPeerStep(p, b)
+	}
+	if !isAccepted {
 		return false
 	}
+
 	if len(b.Parts) == 0 {
-		return ours && a.endRound(now, b.Hop > 1 || b.Cut, b.Cut) && a.round.includesExpiring
+		if !isOwnRound {
+			return false
+		}
+		different := b.Hop > 1 || b.Cut // If the sets are equal, the first reply already ends the round.
+		equal := a.endRound(now, different, b.Cut)
+		return equal && a.round.includesExpiring
 	}
+
 	if b.Hop < maxHops && a.out.canCompare() {
 		a.out.requestRound(Comparison{
 			with: p.origin, round: b.Round, hop: b.Hop, cut: b.Cut, parts: b.Parts,
-			most: p.batchSize.forReply(wire.MaxRecords), fetches: ours && a.isCatchingUp(),
+			most: p.batchSize.forReply(wire.MaxRecords), fetches: isOwnRound && a.isCatchingUp(),
 		})
 	}
 	return false
@@ -400,12 +414,18 @@ func (c *Core) Compared(now time.Duration, s Comparison, o Outcome) {
 	c.antiEntropy.compared(now, s, o)
 }
 
+// compared handles the differences that the step s has found, and then sends the round's next message or ends the
+// round.
 func (a *antiEntropy) compared(now time.Duration, s Comparison, o Outcome) {
-	if s.isInitiator() && (a.round.number != s.round || !a.round.active) {
-		return
+	isCurrentRound := a.round.active && a.round.number == s.round
+	if s.isInitiator() && !isCurrentRound {
+		return // The round ended while the caller was computing the step.
 	}
-	cut := !a.takeDifferences(now, s, o) || s.cut
-	if o.short > shortBy && !a.snapshot.isActive() && !a.mayCountExpired(s) {
+
+	// A round is cut if it leaves some differences to a later round.
+	tookAll := a.takeDifferences(now, s, o)
+	cut := s.cut || !tookAll
+	if o.short > snapshotThreshold && !a.snapshot.isActive() && !a.mayCountExpired(s) {
 		a.snapshot.start(now, s.with)
 		o.reply, cut = nil, true
 	}
@@ -426,10 +446,12 @@ func (a *antiEntropy) compared(now time.Duration, s Comparison, o Outcome) {
 	}
 }
 
-// shortenFirstWait is called when this node has sent the opening message of a round. A starting node gives up on its
-// first partner early, because that peer's transport may not know this node yet, and then drops the reply. The peer
-// gets as much time for its checksums as this node has needed. Later rounds wait in full, so that a slow network stops
-// no start.
+// shortenFirstWait is called when this node has sent the opening message of a round. It shortens the time-out of a
+// starting node, because the partner's transport may not know this node yet, and then drops the reply. The partner gets
+// as much time to compute its checksums as this node has needed, plus firstReplyWithin.
+//
+// Once a round has timed out, all later rounds get the full time-out. Otherwise a slow network could keep a node from
+// ever starting.
 func (a *antiEntropy) shortenFirstWait(now time.Duration) {
 	if !a.caughtUp() && a.stats.Unanswered == 0 {
 		computing := now - a.round.began
@@ -484,8 +506,10 @@ func (a *antiEntropy) endRound(now time.Duration, different, unfinished bool) (e
 	a.verifying = a.verifying && unfinished
 	if p := a.peers.get(a.round.with); p != nil {
 		state := &p.antiEntropy
-		a.streak++
-		if !unfinished || !a.round.resume.Less(state.cursor) {
+		hasAdvanced := a.round.resume.Less(state.cursor)
+		if unfinished && hasAdvanced {
+			a.streak++
+		} else {
 			a.streak = 0
 		}
 		if !unfinished {
@@ -494,17 +518,24 @@ func (a *antiEntropy) endRound(now time.Duration, different, unfinished bool) (e
 		state.needsRound = state.needsRound && a.continuesWith(p)
 		p.batchSize.answered(0)
 	}
-	if !different && a.round.resume == (recordfmt.Bound{}) {
+	beganAtStart := a.round.resume == (recordfmt.Bound{})
+	if !different && beganAtStart {
 		a.stats.Equal++
 		a.nextAt = now + a.interval + a.jitter(a.interval/3)
 		return true
 	}
 	a.stats.Different++
+	a.scheduleAfterDifference(now, unfinished)
+	return false
+}
+
+// scheduleAfterDifference sets the time of the next round, after a round that did not prove the two sets equal.
+func (a *antiEntropy) scheduleAfterDifference(now time.Duration, unfinished bool) {
 	took := now - a.round.began
 	switch {
 	case unfinished && a.isCatchingUp():
 		a.expiringTime += took + HeartbeatEvery
-		if a.expiringFound >= fruitful {
+		if a.expiringFound >= minExpiringFound {
 			a.expiringTime, a.expiringFound = 0, 0
 		}
 		a.nextAt = now + HeartbeatEvery
@@ -513,7 +544,6 @@ func (a *antiEntropy) endRound(now time.Duration, different, unfinished bool) (e
 	default:
 		a.nextAt = now + min(max(compareSoon, compareRest*took), a.interval)
 	}
-	return false
 }
 
 // jitter returns a delay below limit that keeps nodes from running their rounds in lockstep. It depends only on the

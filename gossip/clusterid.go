@@ -99,11 +99,13 @@ func (c *clusterIdentity) tick(now time.Duration, self Origin, peers []*peer) {
 	}
 }
 
-// postpone restarts the wait for the peers' ID. Without it, each quiet node would create an ID of its own.
+// postpone restarts the wait for the peers' cluster ID. It is called while a replica of a large fleet exchanges no
+// heartbeats. Such a replica cannot learn the ID, so each one would otherwise create an ID of its own.
 func (c *clusterIdentity) postpone() { c.syncedAt = 0 }
 
-// isLowestAlive also counts a peer whose heartbeats are merely late. Otherwise both nodes would create an ID, and then
-// report a merge.
+// isLowestAlive reports whether self is lower than the origin of every live peer. peers must be sorted by origin. A
+// peer whose heartbeats are merely late counts as live. Otherwise both nodes would create an ID, and then report a
+// merge.
 func isLowestAlive(now time.Duration, self Origin, peers []*peer) bool {
 	i := slices.IndexFunc(peers, func(p *peer) bool {
 		return p.alive(now) || !p.hasLeft() && p.liveness.silence(now) < chooseIDAfter

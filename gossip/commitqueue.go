@@ -19,9 +19,9 @@ const (
 	spacingPerPeer = gather / 4
 	maxSpacing     = 10 * time.Millisecond
 
-	// persistView is the longest that changed metadata, such as a watermark, waits to share a commit with records. After
+	// metadataDelay is the longest that changed metadata, such as a watermark, waits to share a commit with records. After
 	// that time, the metadata is committed alone.
-	persistView = time.Second
+	metadataDelay = time.Second
 
 	// maxUncommitted is how many records may wait for the disk. Beyond it, proposals pause, and received records are
 	// applied but not counted as received, so that repair fetches them again.
@@ -123,20 +123,21 @@ func (q *commitQueue) isBusy() bool { return q.inFlight != nil }
 func (q *commitQueue) due() time.Duration { return q.gatherUntil }
 
 // hasWork reports whether there is a reason to commit now. Waiting records are always a reason. Metadata alone is
-// committed at most once per persistView, or immediately if an acknowledgement is waiting for it (isAwaited).
+// committed at most once per metadataDelay, or immediately if an acknowledgement is waiting for it (isAwaited).
 // hasMetadata is true if the Core has unsaved metadata.
 func (q *commitQueue) hasWork(now time.Duration, hasMetadata, isAwaited bool) bool {
 	if len(q.records) > 0 {
 		return true
 	}
 	changed := hasMetadata || len(q.forgotten) > 0 || q.complete != q.completeStored
-	return changed && (isAwaited || now >= q.startedAt+persistView)
+	return changed && (isAwaited || now >= q.startedAt+metadataDelay)
 }
 
 // delay reports whether the next commit should wait for more records, and starts or ends that wait. ownSeq is the last
 // sequence number of this node's stream. isJoining is true if the node is downloading a snapshot to catch up.
 func (q *commitQueue) delay(now time.Duration, ownSeq uint64, isJoining bool) bool {
-	if q.noDisk || len(q.records) == 0 || ownSeq > q.ownStarted || q.hasBulkCommit() {
+	hasOwnRecords := ownSeq > q.ownStarted
+	if q.noDisk || len(q.records) == 0 || hasOwnRecords || q.hasBulkCommit() {
 		q.gatherUntil = 0
 		return false
 	}
@@ -167,8 +168,8 @@ func (q *commitQueue) start(now time.Duration, commit *Commit) {
 	q.ownStarted = commit.Own
 }
 
-// noteWriters sets the spacing after the commit in flight. That commit has records from the given number of writers,
-// out of all of this node's peers.
+// noteWriters sets the minimum time between the commit in flight and the next one. writers is the number of peers whose
+// watermarks the commit in flight advances, and peers is the number of all peers.
 func (q *commitQueue) noteWriters(writers, peers int) {
 	if writers > 1 {
 		q.spacing = min(max(gather, time.Duration(peers)*spacingPerPeer), maxSpacing)

@@ -35,11 +35,11 @@ func TestCommitQueueDefersMetadata(t *testing.T) {
 	q := newCommitQueue(true)
 	q.start(machineTime, &Commit{})
 	q.finish(false)
-	if q.hasWork(machineTime+persistView, false, false) {
+	if q.hasWork(machineTime+metadataDelay, false, false) {
 		t.Error("an idle queue wants to commit")
 	}
-	if q.hasWork(machineTime+persistView-1, true, false) || !q.hasWork(machineTime+persistView, true, false) {
-		t.Error("metadata does not wait for exactly persistView")
+	if q.hasWork(machineTime+metadataDelay-1, true, false) || !q.hasWork(machineTime+metadataDelay, true, false) {
+		t.Error("metadata does not wait for exactly metadataDelay")
 	}
 	if !q.hasWork(machineTime, true, true) {
 		t.Error("metadata waits although an acknowledgement depends on it")
@@ -136,14 +136,14 @@ func TestCommitsAreSpacedOnlyWhenManyPeersAreBusy(t *testing.T) {
 
 // The writers of a commit are the peers whose records it contains.
 func TestCoreCountsTheWritersOfACommit(t *testing.T) {
-	const peers, start = 8, 2 * persistView
+	const peers, start = 8, 2 * metadataDelay
 	for writers, want := range map[Origin]time.Duration{1: gather, 2: peers * spacingPerPeer} {
 		c := New(Config{Origin: peers + 1, Epoch: 20}, 0, 0)
 		for o := range Origin(peers) {
 			c.Step(0, Message{From: o + 1, Epoch: 5, Body: &Heartbeat{N: 1}})
 			c.peers.get(o + 1).admission.admit()
 		}
-		committed(c, persistView) // stores the first watermark of each peer
+		committed(c, metadataDelay) // stores the first watermark of each peer
 		for o := range writers {
 			c.Step(start, Message{From: o + 1, Epoch: 5, Body: &Batch{First: 1, Head: 1, Records: blankRecords(1)}})
 		}

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	maxGuided      = 8  // how many peers are sent an extra heartbeat (see guide) per heartbeat interval
-	maxReannounced = 64 // how many departures of members may be queued for a repeated announcement
+	maxFullVectorPeers = 8  // how many peers are sent an extra heartbeat with the full vector per heartbeat interval
+	maxReannounced     = 64 // how many departures of members may be queued for a repeated announcement
 )
 
 // vectorAdvertiser chooses the entries of the version vector that the heartbeats of a dynamic cluster carry.
@@ -24,8 +24,8 @@ type vectorAdvertiser struct {
 	core  *Core
 	peers *peerTable
 
-	upTo   Origin // the last origin that the previous periodic heartbeat covered; the next one continues after it
-	guided Origin // the peer to which the guide method last sent a heartbeat
+	upTo       Origin // the last origin that the previous periodic heartbeat covered; the next one continues after it
+	lastServed Origin // the peer to which sendFullVectors last sent a heartbeat
 
 	// reannounce holds the origins that have left the cluster but that some peer still reports as active. Their
 	// departure will be announced again. The map has at most maxReannounced keys.
@@ -116,31 +116,31 @@ func (a *vectorAdvertiser) activeEntries(now time.Duration) []VectorEntry {
 // oweFullVector arranges for p to be sent this node's whole version vector. p was unreachable, so it may have missed a
 // member that joined and left in the meantime.
 func (a *vectorAdvertiser) oweFullVector(p *peer) {
-	p.current.dynamic.guideOwed = len(a.peers.all()) + len(a.peers.allDeparted())
+	p.current.dynamic.entriesOwed = len(a.peers.all()) + len(a.peers.allDeparted())
 }
 
-// guide makes sure that peers that are joining or were unreachable learn of the members that have left, which the
-// periodic heartbeats may omit. It sends each such peer an extra heartbeat with the next range of the full version
-// vector. guide does nothing if the periodic heartbeats include the members that have left.
-func (a *vectorAdvertiser) guide(now time.Duration) {
+// sendFullVectors makes sure that peers that are joining or were unreachable learn of the members that have left, which
+// the periodic heartbeats may omit. It sends each such peer an extra heartbeat with the next range of the full version
+// vector. It does nothing if the periodic heartbeats include the members that have left.
+func (a *vectorAdvertiser) sendFullVectors(now time.Duration) {
 	if !a.omitsEnded() {
 		return
 	}
 	c, peers := a.core, a.peers.all()
 	entries, served := a.entries(now), 0
-	first := a.peers.rank(a.guided + 1)
+	first := a.peers.rank(a.lastServed + 1)
 	for i := range peers {
 		p := peers[(first+i)%len(peers)]
-		if !p.alive(now) || p.isSynced() && p.current.dynamic.guideOwed <= 0 {
+		if !p.alive(now) || p.isSynced() && p.current.dynamic.entriesOwed <= 0 {
 			continue
 		}
-		if served++; served > maxGuided {
+		if served++; served > maxFullVectorPeers {
 			return // the next call continues with p
 		}
 		b := c.heartbeats.next(now)
-		p.current.dynamic.guideUpTo = a.fillRange(b, entries, p.current.dynamic.guideUpTo, c.cfg.HeartbeatEntries)
-		p.current.dynamic.guideOwed -= len(b.Vector)
-		a.guided = p.origin
+		p.current.dynamic.fullVectorUpTo = a.fillRange(b, entries, p.current.dynamic.fullVectorUpTo, c.cfg.HeartbeatEntries)
+		p.current.dynamic.entriesOwed -= len(b.Vector)
+		a.lastServed = p.origin
 		c.out.sendTo(p.origin, b)
 	}
 }
@@ -154,7 +154,7 @@ func (a *vectorAdvertiser) observeEntry(v VectorEntry) {
 	p := a.peers.get(v.Origin)
 	ended := p != nil && p.epoch() >= v.At.Epoch && p.hasEnded()
 	omitted := ended && a.omitsEnded()
-	if a.peers.isOver(v.Origin, v.At) {
+	if a.peers.isInEndedStream(v.Origin, v.At) {
 		_, advertised := a.peers.findDeparted(v.Origin)
 		omitted = !advertised || a.omitsEnded()
 	}

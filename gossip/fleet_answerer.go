@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// answerWithin is how long a request waits for the shared log. By then, a writer that is still waiting has sent
-	// another request.
+	// answerWithin is how long this node keeps a writer's request while it waits to read the requested records in the
+	// shared log. If the writer is still waiting after that time, it has sent another request.
 	answerWithin = 5 * time.Second
 
 	// maxAheadOfLog limits the records of one writer that a node acknowledges before it has read them in the shared log.
@@ -23,22 +23,26 @@ const (
 type answerer struct {
 	core  *Core
 	keys  *fleetKeys
-	owed  map[Origin]owedAck
-	ahead map[Origin]aheadOfLog
+	owed  map[Origin]owedAck    // each writer's open request
+	ahead map[Origin]aheadOfLog // each writer's records that this node has not read in the shared log yet
 }
 
-// owedAck is a request that the shared log has not fully answered yet.
+// owedAck is a writer's request for an acknowledgement. It stays open until this node has read all of the requested
+// records in the shared log, or until it expires.
 type owedAck struct {
-	wanted, sent uint64
-	until        time.Duration
+	wanted uint64        // the sequence number up to which the writer wants its records acknowledged
+	sent   uint64        // the sequence number up to which this node has answered the request
+	until  time.Duration // when the request expires
 }
 
-// aheadOfLog holds the records of one writer that have arrived in batches, and that follow its position in the shared
-// log. The keys are their sequence numbers. The set has all of these records, but their numbers may be forged.
+// aheadOfLog holds the records of one writer that have arrived in batches, but that this node has not read in the
+// shared log yet. The keys are the sequence numbers. The caller has merged all of these records into the revocation
+// set. Their numbers may be forged, because the batches carry no MACs.
 type aheadOfLog map[uint64]rescind.Record
 
-// add takes the records of b that lie at most maxAheadOfLog after the position logged. A record replaces the one with
-// its number, so that the writer's repeat corrects a forgery.
+// add stores the records of b whose sequence numbers exceed logged by at most maxAheadOfLog. logged is how far this
+// node has read the writer's records in the shared log. A record replaces any earlier one with the same number, so that
+// the writer can correct a forgery by repeating its batch.
 func (h aheadOfLog) add(b *Batch, logged uint64) {
 	for i, record := range b.Records {
 		if seq := b.First + uint64(i); seq > logged && seq-logged <= maxAheadOfLog {
@@ -47,7 +51,7 @@ func (h aheadOfLog) add(b *Batch, logged uint64) {
 	}
 }
 
-// upTo returns the records that follow the position logged, up to the sequence number last.
+// upTo returns the records with the sequence numbers logged+1 to last. isComplete is false if any is missing.
 func (h aheadOfLog) upTo(last, logged uint64) (records []rescind.Record, isComplete bool) {
 	for seq := logged + 1; seq <= last; seq++ {
 		record, isHeld := h[seq]
@@ -93,19 +97,22 @@ func (a *answerer) stepBatch(writer Origin, b *Batch) {
 	}
 }
 
+// stepRequest notes a writer's signed request to acknowledge its records up to b.Head. noteRead sends the answer.
 func (a *answerer) stepRequest(now time.Duration, writer Origin, b *Heartbeat) {
 	if a.core.sharedLog.database.IsRegistered(uint64(writer)) {
 		a.owed[writer] = owedAck{wanted: max(b.Head, a.owed[writer].wanted), until: now + answerWithin}
 	}
 }
 
-// noteRead answers the requests after a read of the shared log, and drops the records that the log now covers.
+// noteRead is called after each read of the shared log. It answers the open requests with the positions that the read
+// has reached, and drops the records in a.ahead that the log covers.
 func (a *answerer) noteRead(now time.Duration) {
 	c := a.core
 	for _, writer := range slices.Sorted(maps.Keys(a.owed)) {
 		owed := a.owed[writer]
 		if at := c.sharedLog.positions[writer]; at.Seq > owed.sent {
-			c.out.forward(writer, c.signedHeartbeat(now, wire.AckReply, []VectorEntry{{Origin: writer, At: at, Based: true}}))
+			read := VectorEntry{Origin: writer, At: at, Based: true}
+			c.out.forward(writer, c.signedHeartbeat(now, wire.AckReply, []VectorEntry{read}))
 			owed.sent = at.Seq
 			a.owed[writer] = owed
 		}

@@ -38,7 +38,9 @@ type asker struct {
 	isBusy bool          // A write may be waiting, so a request may become due at any tick.
 	askAt  time.Duration // No request is sent before this time.
 
-	// Running replicas have read this node's records up to readTo. At readAt, they will have read those up to storedTo.
+	// readTo estimates the sequence number up to which all running replicas have read this node's records in the shared
+	// log. It is a value that Core.Durable returned at least readWithin ago. storedTo is a more recent such value,
+	// which replaces readTo at the time readAt.
 	readTo, storedTo uint64
 	readAt           time.Duration
 }
@@ -69,7 +71,9 @@ func (a *asker) tick(now time.Duration) {
 	}
 }
 
-// ask takes the replicas that fleet.Replica.Unacknowledged has returned.
+// ask sends this node's recent records again to the replicas whose acknowledgements are missing. These replicas are the
+// keys of isOverdue. The value is true if an earlier repeat has not helped, and that replica also gets a signed
+// request. ask skips the replicas that run the whole protocol.
 func (a *asker) ask(now time.Duration, isOverdue map[Origin]bool) {
 	c := a.core
 	recent := a.recentBatch()
@@ -93,8 +97,8 @@ func (a *asker) acknowledgesEveryBatch(replica Origin) bool {
 	return p != nil && p.current.claims.hasHeartbeat() && !p.mayBeQuiet()
 }
 
-// recentBatch returns one datagram with the latest records that a replica may not have read yet, and at least the last
-// record.
+// recentBatch returns a batch that asks for an acknowledgement and fits in one datagram. It holds this node's latest
+// records that a replica may not have read in the shared log yet, and always includes the last record.
 func (a *asker) recentBatch() *Batch {
 	own := &a.core.own
 	count := min(max(own.received-a.readTo, 1), quietBatch)
@@ -120,7 +124,9 @@ func (a *asker) isOwn(at Position) bool {
 	return at.Epoch == a.core.cfg.Epoch && at.Seq <= a.core.own.received
 }
 
-// hasChecksum reports whether the replica's unlogged records, up to the sequence number last, are this node's.
+// hasChecksum reports whether a replica's acknowledgement up to the sequence number last is about this node's real
+// records. The replica has read the records up to part.Logged in the shared log. It has the later ones only from
+// unauthenticated batches, so their checksum must match this node's own.
 func (a *asker) hasChecksum(last uint64, part *wire.FleetAck) bool {
 	if last <= part.Logged {
 		return true
@@ -143,9 +149,10 @@ func (a *asker) stepReply(from Origin, b *Heartbeat) {
 	}
 }
 
-// signedHeartbeat returns a heartbeat that is only a request or a reply.
+// signedHeartbeat returns a signed message with the purpose wire.AckRequest or wire.AckReply. The message has the
+// format of a heartbeat, but the receiver's fleetMode consumes it, so it does not act as one.
 func (c *Core) signedHeartbeat(now time.Duration, purpose wire.Purpose, vector []VectorEntry) Message {
-	b := c.heartbeats.blank(now)
+	b := c.heartbeats.nextUnmarked(now)
 	b.Living = true   // The heartbeat does not carry the version vector.
 	b.Patient = false // The receiver must not hold the heartbeat back; see CanWait.
 	b.Vector = vector

@@ -49,8 +49,9 @@ func (f *fleetKeys) verifyMAC(m Message, public [identity.PublicSize]byte, ack *
 	return isValid
 }
 
-// sharedWith returns the key that this node shares with a registered replica, or nil. The replica's first public key
-// stays in effect.
+// sharedWith returns the MAC key that this node shares with a registered replica. The first valid call for a replica
+// derives the key from public, and later calls ignore that argument. Until then, the result is nil if public does not
+// hash to the replica's origin.
 func (f *fleetKeys) sharedWith(replica Origin, public [identity.PublicSize]byte) *wire.MACKey {
 	if key := f.keys[replica]; key != nil {
 		return key

@@ -11,8 +11,9 @@ import (
 // reports let a node discover records of peers that it cannot reach. A faulty or malicious member can forge such
 // reports, so their effect is limited:
 //
-//   - A report never stops a node. It makes a member leave only if that member's signed Leave may be lost: this node
-//     knows the member from the shared log alone, or from its storage alone while it takes over a list from memory.
+//   - A report never stops a node. This node believes a report that a member has left only in two cases, in which the
+//     member's signed Leave may be lost. In the first, this node knows the member only from the shared log. In the
+//     second, it knows the member only from its own storage, and is taking over a list from replicas in memory.
 //   - While a peer is directly reachable, a report cannot change its epoch. No report extends a stream by more than
 //     maxLead records.
 //   - If a peer's epoch is known only from reports, the peer can refute it by sending a heartbeat with a lower epoch.
@@ -74,7 +75,7 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 	}
 	p.liveness.assumeSlowdownOf(&reporter.liveness)
 	if !p.isDirectlyReachable(now) {
-		h.core.enter(now, p, v.At.Epoch)
+		h.core.enterEpoch(now, p, v.At.Epoch)
 	}
 	if v.At.Epoch != p.epoch() {
 		return
@@ -91,9 +92,9 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v V
 	}
 }
 
-// isReportRedundant reports whether this node has itself received the heartbeat of p that the report v names, or a
-// later one. Such a report says nothing new about whether p runs. Its age omits the time that the report has spent in
-// transit, so members that repeated each other's reports would keep a dead peer alive.
+// isReportRedundant reports whether v, a third node's report about p, rests on a heartbeat that is no newer than the
+// latest one that this node has received from p. Such a report must not refresh p's liveness. The age in a report omits
+// the report's time in transit, so members that repeated each other's reports would keep a dead peer alive.
 func (p *peer) isReportRedundant(v VectorEntry) bool {
 	claims := &p.current.claims
 	return claims.hasHeartbeat() && v.At.Epoch == p.epoch() && v.Echo <= claims.heartbeatNumber()
@@ -102,7 +103,7 @@ func (p *peer) isReportRedundant(v VectorEntry) bool {
 // introduce adds a node to the peer table when this node first learns of it from v, an entry in reporter's version
 // vector. It returns the new peer, or nil if the caller should ignore the entry.
 func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry) *peer {
-	if h.peers.isOver(v.Origin, v.At) || h.ignores(now, reporter, v) {
+	if h.peers.isInEndedStream(v.Origin, v.At) || h.ignoresReport(now, reporter, v) {
 		return nil
 	}
 	if !reporter.admission.mayIntroduce() {
@@ -120,12 +121,12 @@ func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry
 	return p
 }
 
-// ignores reports whether to discard the report v. Of the nodes that are long gone, this node tracks only the
-// maxForgotten that stopped last. The snapshot that supplies their records holds the whole list, so it also covers the
-// untracked nodes.
-func (h *heartbeater) ignores(now time.Duration, reporter *peer, v VectorEntry) bool {
+// ignoresReport reports whether to discard v, a report about a node that is not in the peer table. Of the nodes that
+// have been unreachable for longer than Config.ForgetAfter, this node tracks only the maxForgotten that stopped last.
+// The snapshot that supplies their records holds the whole set, so it includes the records of the untracked nodes too.
+func (h *heartbeater) ignoresReport(now time.Duration, reporter *peer, v VectorEntry) bool {
 	if h.core.cfg.Memory != nil && reporter.countsForReplicas(v) {
-		return false // A minority never forgets a member.
+		return false // The reporter still counts the node. Replicas in a minority never forget a member.
 	}
 	// Without the margin of aliveWithin, two nodes that stopped together could replace each other in the table forever.
 	return h.isLongGone(v) && h.peers.isUnlistedFull(now, now-v.Age-aliveWithin)
@@ -151,18 +152,22 @@ func aged(v VectorEntry, by time.Duration) VectorEntry {
 
 // acceptEpoch updates p's epoch from p's signed message m, and reports whether m belongs to p's current epoch.
 func (h *heartbeater) acceptEpoch(now time.Duration, p *peer, m Message) bool {
-	if m.Epoch < p.epoch() && !p.current.claims.confirmsEpoch() {
+	// If p's current epoch is known only from reports or from storage, p may refute it with a provably newer heartbeat.
+	disputesEpoch := m.Epoch < p.epoch() && !p.current.claims.confirmsEpoch()
+	if disputesEpoch {
 		b, ok := m.Body.(*Heartbeat)
 		if !ok {
 			return false
 		}
-		if sent, echoed := h.echoed(b); !echoed || !p.learnedEpochBefore(sent) {
+		sent, echoed := h.echoed(b)
+		isNewerThanReport := echoed && p.learnedEpochBefore(sent)
+		if !isNewerThanReport {
 			p.current.heartbeats.disputed = later(p.current.heartbeats.disputed, Position{Epoch: m.Epoch, Seq: b.N})
 			return false // m may predate the higher epoch that another member reported for p
 		}
 		h.retractEpoch(p, m.Epoch)
 	}
-	current := h.core.enter(now, p, m.Epoch)
+	current := h.core.enterEpoch(now, p, m.Epoch)
 	if current {
 		p.current.claims.confirmEpoch()
 		p.current.heartbeats.disputed = Position{}
@@ -193,8 +198,8 @@ func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 func (h *heartbeater) answers() []wire.Answer {
 	answers := formerOrigin(&h.core.cfg)
 	for _, p := range h.peers.all() {
-		// The encoder may add more Answers: the protocol version, the list's start time, the pace, and the notes of
-		// package wire.
+		// The limit wire.MaxDisputed leaves space for other Answers. The wire format also uses them to carry the
+		// protocol version, the list's start time, the pace, and the heartbeat's notes.
 		if disputed := p.current.heartbeats.disputed; disputed.Epoch > 0 && len(answers) < wire.MaxDisputed {
 			answers = append(answers, wire.Answer{Origin: p.origin, Epoch: disputed.Epoch, N: disputed.Seq})
 			p.current.heartbeats.disputed = Position{}
@@ -203,11 +208,11 @@ func (h *heartbeater) answers() []wire.Answer {
 	return answers
 }
 
-// remind notifies the sender of heartbeat m that its epoch is outdated, because the sender has used a higher epoch
-// before. This happens if the sender was restored from an old copy and its clock is behind. As proof, remind sends back
-// a message that the sender itself signed in the higher epoch. The sender then restarts with a still higher epoch.
-// Until that restart, the nodes that know the higher epoch ignore the sender.
-func (h *heartbeater) remind(now time.Duration, m Message) {
+// reportOutdatedEpoch notifies the sender of heartbeat m that its epoch is outdated, because the sender has used a
+// higher epoch before. This happens if the sender was restored from an old copy and its clock is behind. As proof, this
+// node sends back a message that the sender itself signed in the higher epoch. The sender then restarts with a still
+// higher epoch. Until that restart, the nodes that know the higher epoch ignore the sender.
+func (h *heartbeater) reportOutdatedEpoch(now time.Duration, m Message) {
 	kept, _ := h.peers.tombstoneOf(m.From)
 	signed := kept.leave
 	if p := h.peers.get(m.From); p != nil {
@@ -217,9 +222,9 @@ func (h *heartbeater) remind(now time.Duration, m Message) {
 	}
 	_, isHeartbeat := m.Body.(*Heartbeat)
 	hasLaterEpoch := signed != nil && signed.Epoch > m.Epoch
-	tooSoon := h.remindedAt != 0 && now-h.remindedAt < HeartbeatEvery
+	tooSoon := h.outdatedReportedAt != 0 && now-h.outdatedReportedAt < HeartbeatEvery
 	if isHeartbeat && hasLaterEpoch && !tooSoon {
-		h.remindedAt = now
+		h.outdatedReportedAt = now
 		h.core.out.forward(m.From, *signed)
 	}
 }
@@ -230,11 +235,13 @@ func (h *heartbeater) remind(now time.Duration, m Message) {
 // result is false if m echoes a recent heartbeat of this node, because the echo proves that the sender is still
 // running.
 func (h *heartbeater) isFromEndedStream(m Message) bool {
-	if !h.peers.isOver(m.From, Position{Epoch: m.Epoch}) {
+	if !h.peers.isInEndedStream(m.From, Position{Epoch: m.Epoch}) {
 		return false
 	}
 	b, isHeartbeat := m.Body.(*Heartbeat)
-	if kept, _ := h.peers.tombstoneOf(m.From); !isHeartbeat || kept.leave != nil || m.Epoch != kept.at.Epoch {
+	kept, _ := h.peers.tombstoneOf(m.From)
+	mayRefuteDeparture := isHeartbeat && kept.leave == nil && m.Epoch == kept.at.Epoch
+	if !mayRefuteDeparture {
 		return true
 	}
 	_, echoed := h.echoed(b)

@@ -102,15 +102,16 @@ func (a *authenticator) verifyMAC(p *peer, m Message, b wire.Tagged) bool {
 	return true
 }
 
-// batchMACs returns one MAC of b for each peer that this node may have called a member, and whose public key is known.
-// Such a peer takes a batch without its MAC for a forgery.
+// batchMACs returns one MAC of b for each peer that this node's heartbeats may have reported as a member, unless that
+// peer has left or its public key is unknown. Such a peer expects a MAC, and counts a batch without one as forged.
 func (a *authenticator) batchMACs(b *Batch) (macs []uint64) {
 	if a.key.IsZero() {
 		return nil
 	}
 	hash := a.hasher.Sum(a.self, a.epoch, b)
 	for _, p := range a.peers.all() {
-		if (p.admission.isAdmitted() || p.admission.isReportedAsMember()) && !p.hasLeft() && a.macKey(p) != nil {
+		mayBeMember := p.admission.isAdmitted() || p.admission.isReportedAsMember()
+		if mayBeMember && !p.hasLeft() && a.macKey(p) != nil {
 			macs = append(macs, p.keys.mac.BatchMAC(hash))
 		}
 	}
@@ -129,10 +130,13 @@ func (a *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
 		return true
 	}
 
-	// A batch that p's latest heartbeat has overtaken may date from before p knew this node, as a gossiped one can.
+	// The rest only decides whether to count the batch as forged, because a missing MAC can have harmless causes.
+	// First, a batch that is older than p's latest heartbeat may date from before p knew this node. Gossip can deliver
+	// such a batch late.
 	isRecent := b.Last() > p.current.claims.latestHeartbeat().Head
 
-	// A writer to the shared log counts the other writers before it has admitted them, and drops them if it falls quiet.
+	// Second, a writer to the shared log may report this node as a member and still add no MAC for it. It reports the
+	// other writers before it has admitted them, and forgets their keys when it stops its heartbeats in a large fleet.
 	shouldHaveMAC := p.current.echo.coversUs() && !p.usesSharedLog() && len(b.MACs) < wire.MaxBatchMACs
 	if isRecent && shouldHaveMAC {
 		a.refused.Numbers++

@@ -41,7 +41,7 @@ func TestBatchesToMany(t *testing.T) {
 	}
 
 	a.Expedite(2 * time.Second)
-	a.resender.resend(0, []Origin{b.cfg.Origin}, 0)
+	a.resender.resend(urgentAcks{lacking: []Origin{b.cfg.Origin}, holder: 0, heldByAll: 0})
 	resent := a.Ready(2 * time.Second).Send
 	if len(resent) != 1 {
 		t.Fatalf("%d messages are resent to one peer", len(resent))

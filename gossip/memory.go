@@ -16,7 +16,8 @@ import (
 // [MemoryList.ListStart].
 type Memory struct {
 	// EmptyUntil is for a cluster's first deployment, when no token has been revoked yet. A list that starts before
-	// this time gets the start time [Always], at the latest when no older list is expected any longer.
+	// this time gets the start time [Always], and so refuses no token for its age. That happens when the list starts,
+	// or at the latest once this node has stopped expecting to meet an older list.
 	EmptyUntil rescind.Millis
 }
 
@@ -47,7 +48,9 @@ type memoryMembership struct {
 	// start is the start time of this node's list. It is 0 while this node holds no list.
 	start rescind.Millis
 
-	// coldStart is the cold start of the store from which this node's list descends, or 0.
+	// coldStart is nonzero if this node's list was copied, directly or through other nodes, from a node with storage
+	// that became ready without meeting a running list. It is the time at which that happened; see
+	// takeover_coldstart.go.
 	coldStart rescind.Millis
 
 	// copied is the start time of a list whose snapshot this node has downloaded, while this node still has to catch up
@@ -93,12 +96,16 @@ func (m *memoryMembership) hasWantedList(p *peer) bool {
 	return p.hasEchoed() && m.wantsStart(p.listStart()) && !m.hasMissedList(m.core.tickedAt, p)
 }
 
-// wantsStart reports whether a list with the given start time should replace both m.start and m.copied.
+// wantsStart reports whether this node should copy a list with the given start time. That list must be better than this
+// node's own: it started earlier, or this node's list has missed it. It must also have started earlier than any list
+// that this node is already copying.
 func (m *memoryMembership) wantsStart(start rescind.Millis) bool {
-	return (isEarlier(start, m.start) || misses(m.start, m.coldStart, start)) && isEarlier(start, m.copied)
+	replacesOwnList := isEarlier(start, m.start) || misses(m.start, m.coldStart, start)
+	return replacesOwnList && isEarlier(start, m.copied)
 }
 
-// hasMissedList reports whether p's list has missed this node's list, or that of another live replica.
+// hasMissedList reports whether p's start time is too early to trust. That is so if p's list comes from a store that
+// started unaware of a running list: either this node's, or that of another live replica.
 func (m *memoryMembership) hasMissedList(now time.Duration, p *peer) bool {
 	return misses(p.listStart(), p.coldStart(), m.start) || m.peers.hasMissedList(now, p)
 }
@@ -120,7 +127,9 @@ func (m *memoryMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 	}
 	last := &p.current.dynamic.echoedAt
 	usualGap := p.liveness.aliveFor() * time.Duration(m.core.heartbeats.pace.rotation())
-	if b.ListStart != 0 && m.start != 0 && (*last == 0 || now-*last >= usualGap) {
+	bothHoldLists := b.ListStart != 0 && m.start != 0
+	isNewOrBack := *last == 0 || now-*last >= usualGap
+	if bothHoldLists && isNewOrBack {
 		m.core.antiEntropy.compareSoon(p)
 	}
 	*last = now
@@ -146,12 +155,14 @@ func (m *memoryMembership) repeatLastRecord() {
 func (m *memoryMembership) snapshotInstalled(
 	now time.Duration, listStart rescind.Millis, vector map[Origin]VectorEntry,
 ) {
-	m.peers.buryDeparted(now, vector)
+	m.peers.addDepartedTombstones(now, vector)
 	if m.wantsStart(listStart) {
 		m.copied = listStart
 	}
 }
 
+// prune counts the running nodes again, and acts on the outcome: it may start a list, move the list's start time, or
+// mark this node as absent from the majority. It then removes the peers that are gone.
 func (m *memoryMembership) prune(now time.Duration) {
 	m.recount(now)
 	if m.decisions.StartsList && !m.core.wall.isOff(now) && !m.isSurplus(now) {
@@ -177,7 +188,8 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 	mayFinish := !c.wall.isOff(now) && !c.antiEntropy.isVerifying() && !c.awaitsPeer(now) && !m.expectsPeer(now)
 	hasHolder := false
 	for _, p := range m.peers.all() {
-		if !p.alive(now) || p.listStart() == 0 || p.listStart() > m.copied || m.hasMissedList(now, p) {
+		holdsCopiedList := p.listStart() != 0 && p.listStart() <= m.copied
+		if !p.alive(now) || !holdsCopiedList || m.hasMissedList(now, p) {
 			continue
 		}
 		hasHolder = true
@@ -199,7 +211,7 @@ func (m *memoryMembership) finishCopy(now time.Duration) {
 // expectsPeer reports whether this starting node knows of a live peer whose own heartbeat has not arrived.
 // That peer may not know this node either, so its logouts would not wait for this node.
 func (m *memoryMembership) expectsPeer(now time.Duration) bool {
-	return m.start == 0 && now-m.core.started < knownByOthers && slices.ContainsFunc(m.peers.all(), func(p *peer) bool {
+	return m.start == 0 && now-m.core.started < maxPeerWait && slices.ContainsFunc(m.peers.all(), func(p *peer) bool {
 		return p.alive(now) && !p.current.claims.hasHeartbeat()
 	})
 }
@@ -216,8 +228,9 @@ func (m *memoryMembership) startList(now time.Duration) {
 	m.core.heartbeats.sendBy(now)
 }
 
-// applyEmptyUntil removes the start time of a list that started before Memory.EmptyUntil. The peers then copy this
-// list, as they would any older one. A list that descends from a store leaves its start time to that store's records.
+// applyEmptyUntil changes the start time to Always if the list started before Memory.EmptyUntil, and no older list is
+// expected. The peers then copy this list, as they would any older one. A list that was copied from a cold-started
+// store keeps its start time, because that store's records determine it.
 func (m *memoryMembership) applyEmptyUntil(now time.Duration) {
 	isCovered := m.start > Always && m.start < m.core.cfg.Memory.EmptyUntil
 	isSettled := !m.decisions.Provisional && !m.decisions.AwaitsOlderList

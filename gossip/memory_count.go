@@ -69,7 +69,8 @@ func (l MemoryList) SurveyTargets(now time.Duration) (reached, missing []Origin)
 	return reached, missing
 }
 
-// recount updates m.decisions, and removes the peers that the count has given up.
+// recount runs package count on the current peer table, and stores the outcome in m.decisions. It takes the peers that
+// the count has declared gone or forgotten off the member list.
 func (m *memoryMembership) recount(now time.Duration) {
 	announced := m.count.Standing()
 	m.decisions = m.count.Decide(m.countInput(now))
@@ -91,6 +92,7 @@ func (m *memoryMembership) recount(now time.Duration) {
 	}
 }
 
+// countInput translates the state of this node and of its peers into the input of package count.
 func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 	c := m.core
 	in := &count.Input{
@@ -110,10 +112,10 @@ func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 			continue
 		}
 		in.Peers = append(in.Peers, count.Peer{
-			Origin: p.origin, Name: p.shown(), Standing: p.standing(), ListStart: p.listStart(), HasStore: p.hasStore(),
+			Origin: p.origin, Name: p.displayName(), Standing: p.standing(), ListStart: p.listStart(), HasStore: p.hasStore(),
 			Reached: p.isDirectlyReachable(now), Met: p.admission.isAdmitted(), KnownSince: p.current.enteredAt,
 			SeenAt: p.liveness.lastSeen(), MissedAt: p.liveness.lastSeen() + p.liveness.aliveFor(),
-			Hears: m.isHeardBy(now, p), CountsUs: p.current.echo.coversUs(),
+			Hears: m.exchangesHeartbeatsWith(now, p), CountsUs: p.current.echo.coversUs(),
 			Interval: p.liveness.interval(), EchoedAt: p.current.echo.echoedAt, Acked: p.current.vector.ackedUpTo(),
 		})
 	}
@@ -124,8 +126,8 @@ func (m *memoryMembership) countInput(now time.Duration) *count.Input {
 // a store takes no surveys, so it counts stopped members for a long time.
 func (p *peer) countsForReplicas(v VectorEntry) bool { return v.Counts && !p.hasStore() }
 
-// standing returns what p has announced for the count. A peer that holds a list but announces no Standing, such as a
-// node with a store, is treated as a member that is older than all peers with a Standing.
+// standing returns what p has announced about its own membership, for the count of running nodes. A node with a store
+// holds a list but takes no part in that count. Such a peer is treated as a member that is older than all replicas.
 func (p *peer) standing() wire.Standing {
 	s := p.current.claims.latestHeartbeat().Standing
 	if !s.Counted && p.listStart() != 0 {
@@ -134,14 +136,15 @@ func (p *peer) standing() wire.Standing {
 	return s
 }
 
+// lacksRecordsOf reports whether a live peer holds records of p that this node lacks.
 func (m *memoryMembership) lacksRecordsOf(now time.Duration, p *peer) bool {
 	return slices.ContainsFunc(m.peers.all(), func(q *peer) bool {
 		return q.alive(now) && !m.peers.holds(q.current.vector.entry(p.origin))
 	})
 }
 
-// awaitsReportOn reports whether a live peer's latest report on p may predate p's stop. That peer may hold later
-// records of p.
+// awaitsReportOn reports whether some live peer has last reported on the stopped replica p while p may still have been
+// running. That peer may since have received more of p's records, which only its next report will show.
 func (m *memoryMembership) awaitsReportOn(now time.Duration, p *peer) bool {
 	return slices.ContainsFunc(m.peers.all(), func(q *peer) bool {
 		report, hasReport := q.current.vector.lookup(p.origin)

@@ -28,7 +28,7 @@ func (m *memoryMembership) isSurplus(now time.Duration) bool {
 	return ahead >= cfg.MaxMembers
 }
 
-// admit refuses nobody while this replica is starting.
+// admit adds o to the peer table. It applies Config.MaxMembers only once this replica holds a list.
 func (m *memoryMembership) admit(now time.Duration, o Origin) *peer {
 	if !m.core.Synced() {
 		return m.addPeer(now, o)

@@ -28,7 +28,7 @@ func newStaticMembership(c *Core) *staticMembership {
 		Started:         c.started,
 		Previous:        c.cfg.Previous,
 		Watermarks:      c.cfg.Watermarks,
-		LazyCommitDelay: persistView,
+		LazyCommitDelay: metadataDelay,
 	})
 	c.previous = rules.StoredWatermark()
 	c.commits.expectWaitingPeers() // With a fixed member list, a revocation waits for a majority by default.

@@ -37,10 +37,11 @@ func (o *outbox) sendTo(receiver Origin, b Body) {
 // broadcast queues a message for all peers.
 func (o *outbox) broadcast(b Body) { o.sendTo(0, b) }
 
-// gossip queues a batch for the caller to spread by gossip, beginning with the peer first.
-func (o *outbox) gossip(first Origin, b *Batch) {
+// gossip queues a batch for the caller to spread from member to member. If firstHop is not 0, the gossip begins at that
+// peer.
+func (o *outbox) gossip(firstHop Origin, b *Batch) {
 	m := Message{From: o.from, Epoch: o.epoch, Body: b}
-	o.pending.Send = append(o.pending.Send, Outgoing{To: first, Message: m, Gossip: true})
+	o.pending.Send = append(o.pending.Send, Outgoing{To: firstHop, Message: m, Gossip: true})
 }
 
 // maxBatch bounds the records in one Batch.
@@ -55,7 +56,8 @@ func (o *outbox) batchCapacity(peers int) int {
 		return maxBatch
 	}
 	macBytes := min(peers, wire.MaxBatchMACs) * wire.BatchMACSize
-	return max(1, min(maxBatch, o.broadcastLimit-(macBytes+recordfmt.Size-1)/recordfmt.Size))
+	displacedRecords := (macBytes + recordfmt.Size - 1) / recordfmt.Size
+	return max(1, min(maxBatch, o.broadcastLimit-displacedRecords))
 }
 
 // broadcastBatch queues a batch with one MAC for each member. If the MACs do not fit in one message, each peer

@@ -99,7 +99,8 @@ func (pv *peerVector) lacksPriorEpochs() bool {
 	return false
 }
 
-// covers reports whether o lies in the range of origins that b's version vector covers.
+// covers reports whether o lies in the range of origins that b's version vector covers. Origins form a ring: the range
+// starts after b.After, ends at b.UpTo, and may wrap around. If the two are equal, it is the whole ring.
 func covers(b *Heartbeat, o Origin) bool {
 	width := uint64(b.UpTo - b.After)
 	return width == 0 || uint64(o-b.After-1) < width
@@ -127,7 +128,8 @@ func (v *vectorCoverage) observe(b *Heartbeat, hasEchoed bool) {
 		v.width = 0
 	}
 	if hasEchoed {
-		v.full = v.full || width == 0 || v.width+width < v.width
+		closesRing := v.width+width < v.width // The sum overflows once the ranges cover all 2^64 origins.
+		v.full = v.full || width == 0 || closesRing
 		v.width += width
 	}
 	v.upTo = b.UpTo

@@ -30,7 +30,7 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	}
 	c = newCore(0)
 	for o := range Origin(maxDeparted + 7) {
-		c.peers.bury(1000+o, tombstone{at: pos(5, 1), seenAt: now, left: true, admitted: true})
+		c.peers.addTombstone(1000+o, tombstone{at: pos(5, 1), seenAt: now, left: true, admitted: true})
 	}
 	if c.peers.tidy(now); c.Stats().Crowded.Untold != 7 {
 		t.Errorf("joining nodes are not told of %d members that left, want 7", c.Stats().Crowded.Untold)

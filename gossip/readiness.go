@@ -94,15 +94,17 @@ func (r *readiness) wasRefused(now time.Duration) bool {
 //
 // There is one exception. A sender that never echoes this node's heartbeats may not be a real member, because anyone
 // who has the cluster key can send messages. If no sender has echoed, this node stops waiting once no message has
-// arrived for the duration knownByOthers. It does so only if its data directory has caught up in the past.
+// arrived for the duration maxPeerWait. It does so only if its data directory has caught up in the past.
 func (r *readiness) awaitsMember(now time.Duration) bool {
-	mayGiveUp := !r.echoed && r.commits.isComplete() && now-r.metAt >= knownByOthers
+	mayGiveUp := !r.echoed && r.commits.isComplete() && now-r.metAt >= maxPeerWait
 	return r.met && !mayGiveUp
 }
 
 // state returns the State of a node that is neither synced nor in StateFull. transferring is true during a snapshot
 // transfer, and alone is true if the node knows no other origin.
 func (r *readiness) state(now time.Duration, in ReadinessInput, transferring, alone bool) State {
+	isProvenAlone := alone && in.Nobody
+	mayBootstrap := in.Bootstrap && (alone || !r.commits.isComplete())
 	switch {
 	case r.awaitsMember(now) || transferring:
 		return StateSynchronising
@@ -110,7 +112,7 @@ func (r *readiness) state(now time.Duration, in ReadinessInput, transferring, al
 		return StateForeign
 	case !in.Waited:
 		return StateLooking
-	case alone && in.Nobody, in.Bootstrap && (alone || !r.commits.isComplete()):
+	case isProvenAlone, mayBootstrap:
 		return StateFirst
 	case !r.commits.isComplete():
 		return StateEmpty
@@ -149,7 +151,8 @@ func (c *Core) MarkFirstNode() {
 	c.commits.markComplete()
 }
 
-// mayStartList reports whether this node holds no list yet, and will start one unless it finds a peer.
+// mayStartList reports whether this node holds no revocation list yet, and will start an empty one unless it finds a
+// peer. That applies to a starting replica in memory, and to a starting node with new storage.
 func (c *Core) mayStartList() bool {
 	isEmpty := c.cfg.Memory != nil || c.cfg.Store != nil && c.cfg.Store.New
 	return isEmpty && !c.Synced()

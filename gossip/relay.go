@@ -76,31 +76,36 @@ func (r *heartbeatRelay) step(now time.Duration, q *peer, b *Heartbeat) {
 	if !q.hasEchoed() {
 		return
 	}
-	budget := maxRelayed
-	send := func(m *Message) bool {
-		if budget == 0 {
-			return false
-		}
-		budget--
-		r.out.forward(q.origin, *m)
-		return true
+
+	budget := maxRelayed - r.relayLeaves(now, q, b)
+	authors := r.advance(now, q, b)
+	for _, author := range authors[:min(len(authors), budget)] {
+		path := q.current.relays[author.origin]
+		r.out.forward(q.origin, *path.next)
+		path.sent(now)
 	}
+}
+
+// relayLeaves sends q the signed Leave messages of the departed members that q's heartbeat b still shows as active. It
+// returns the number of messages sent, which is at most maxRelayed.
+func (r *heartbeatRelay) relayLeaves(now time.Duration, q *peer, b *Heartbeat) (sent int) {
 	for _, v := range b.Vector {
+		if sent == maxRelayed {
+			break
+		}
 		if v.Left {
 			continue
 		}
 		if kept, _ := r.peers.tombstoneOf(v.Origin); kept.left && kept.leave != nil {
-			send(kept.leave)
-		} else if p := r.peers.get(v.Origin); p != q && isLeaveDue(now, p, v) &&
-			send(p.current.departure.signedLeave()) {
+			r.out.forward(q.origin, *kept.leave)
+			sent++
+		} else if p := r.peers.get(v.Origin); p != q && isLeaveDue(now, p, v) {
+			r.out.forward(q.origin, *p.current.departure.signedLeave())
 			p.leaveRelayedAt = now
+			sent++
 		}
 	}
-	for _, p := range r.advance(now, q, b) {
-		if path := q.current.relays[p.origin]; send(path.next) {
-			path.sent(now)
-		}
-	}
+	return sent
 }
 
 // isLeaveDue reports whether this node should now relay p's Leave message to another peer, which still considers p
@@ -132,28 +137,7 @@ func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due 
 		if r.usesDatabase(p) && r.usesDatabase(q) {
 			continue
 		}
-		path := q.current.relays[p.origin]
-		echo, latest := echoedIn(q.current.vector.entry(p.origin)), numberOf(p.current.claims.signedHeartbeat())
-		if !echo.Before(latest) && !path.delivered(echo) {
-			delete(q.current.relays, p.origin)
-			continue
-		}
-		if path == nil {
-			if q.current.relays == nil {
-				q.current.relays = map[Origin]*relayPath{}
-			}
-			path = new(relayPath)
-			q.current.relays[p.origin] = path
-		}
-		path.observe(now, r.patience(p, q), echo, latest)
-		isUnknown := max(echo.Epoch, path.relayed.Epoch) < p.epoch()
-		if isUnknown && !p.lacksList() && !q.lacksList() {
-			// p has started a new epoch, and q has confirmed none of its heartbeats yet. Relay one at once, because
-			// until q receives it, q may leave p out of its staleness bound.
-			path.next, path.due = p.current.claims.signedHeartbeat(), -1
-		}
-		isMissing := path.next != nil && echo.Before(numberOf(path.next))
-		if isMissing && (path.delivered(echo) || q.current.echo.hasEchoedAfter(path.due)) {
+		if isDue := r.updatePath(now, p, q); isDue {
 			due = append(due, p)
 		}
 	}
@@ -161,6 +145,40 @@ func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due 
 		return cmp.Compare(q.current.relays[a.origin].due, q.current.relays[b.origin].due)
 	})
 	return due
+}
+
+// updatePath creates, updates or deletes the relayPath from author to receiver, according to the author's latest
+// heartbeat that the receiver has echoed. It reports whether the path's next heartbeat should be relayed now.
+func (r *heartbeatRelay) updatePath(now time.Duration, author, receiver *peer) (isDue bool) {
+	path := receiver.current.relays[author.origin]
+	echo := echoedIn(receiver.current.vector.entry(author.origin))
+	latest := numberOf(author.current.claims.signedHeartbeat())
+
+	hasLatestByOtherRoute := !echo.Before(latest) && !path.delivered(echo)
+	if hasLatestByOtherRoute {
+		delete(receiver.current.relays, author.origin)
+		return false
+	}
+
+	if path == nil {
+		if receiver.current.relays == nil {
+			receiver.current.relays = map[Origin]*relayPath{}
+		}
+		path = new(relayPath)
+		receiver.current.relays[author.origin] = path
+	}
+	path.observe(now, r.patience(author, receiver), echo, latest)
+
+	isEpochUnknown := max(echo.Epoch, path.relayed.Epoch) < author.epoch()
+	if isEpochUnknown && !author.lacksList() && !receiver.lacksList() {
+		// The author has started a new epoch, and the receiver has confirmed none of its heartbeats yet. Relay one at
+		// once, because until then the receiver may leave the author out of its staleness bound.
+		path.next, path.due = author.current.claims.signedHeartbeat(), -1
+	}
+
+	isMissing := path.next != nil && echo.Before(numberOf(path.next))
+	isOverdue := receiver.current.echo.hasEchoedAfter(path.due)
+	return isMissing && (path.delivered(echo) || isOverdue)
 }
 
 // lacksList reports whether p is a replica in memory that holds no list yet. Such a replica writes nothing and states
@@ -183,12 +201,15 @@ func hasRelayableHeartbeat(now time.Duration, p *peer) bool {
 // The wait includes p's slowdown. p may have sent its latest heartbeat to this node alone, and q then catches up only
 // with p's next periodic one.
 func (r *heartbeatRelay) patience(p, q *peer) time.Duration {
+	// Count the possible relays that lie between p and this node on the ring of origins. q is not one of them.
 	n := len(r.peers.all())
-	between := (r.peers.rank(r.self) - r.peers.rank(p.origin) - 1 + n) % n
-	if q.origin-p.origin < r.self-p.origin {
-		between--
+	earlierRelays := (r.peers.rank(r.self) - r.peers.rank(p.origin) - 1 + n) % n
+	if isReceiverBetween := q.origin-p.origin < r.self-p.origin; isReceiverBetween {
+		earlierRelays--
 	}
-	return relayAfter + p.liveness.slowdown + time.Duration(bits.Len(uint(between+1))-1)*HeartbeatEvery
+
+	wave := bits.Len(uint(earlierRelays+1)) - 1 // 0 for the first relay, 1 for the next two, 2 for the next four
+	return relayAfter + p.liveness.slowdown + time.Duration(wave)*HeartbeatEvery
 }
 
 // delivered reports whether the receiver's echo confirms the heartbeat that this node relayed last. It returns false
@@ -203,7 +224,8 @@ func (r *relayPath) delivered(echo Position) bool {
 func (r *relayPath) observe(now, patience time.Duration, echo, latest Position) {
 	switch {
 	case r.delivered(echo):
-		if r.lost = 0; r.copies >= probeEvery {
+		r.lost = 0
+		if r.copies >= probeEvery { // Pause, to test the direct route.
 			r.copies, r.due = 0, now
 		}
 	case !echo.Before(r.awaited):

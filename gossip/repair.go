@@ -167,7 +167,8 @@ func (r *repairer) holder(now time.Duration, p *peer, seq uint64, attempt int) O
 // member, whose log has been discarded.
 func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, isEnded bool) {
 	state := &p.current.repair
-	if state.lastRequestAt != 0 && state.lastRequest == *req && now-state.lastRequestAt < retryFirst/2 {
+	repeatsLastRequest := state.lastRequestAt != 0 && state.lastRequest == *req
+	if repeatsLastRequest && now-state.lastRequestAt < retryFirst/2 {
 		return // This is a duplicate from another transport.
 	}
 	state.lastRequest, state.lastRequestAt = *req, now
@@ -186,7 +187,8 @@ func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, is
 	if at := s.at(); at.Epoch != req.Epoch || req.From > at.Seq {
 		return
 	}
-	records, ok := s.slice(req.From, min(req.To, req.From+uint64(p.batchSize.forReply(wire.MaxRecords))-1))
+	maxRecords := uint64(p.batchSize.forReply(wire.MaxRecords))
+	records, ok := s.slice(req.From, min(req.To, req.From+maxRecords-1))
 	r.replay.reply(p.origin, &RangeReply{
 		Origin: req.Origin, Epoch: req.Epoch, From: req.From, Gone: !ok, Records: records,
 	}, len(records))
@@ -204,9 +206,11 @@ func (r *repairer) stepReply(now time.Duration, sender *peer, reply *RangeReply)
 	if !reply.Gone {
 		return p, trusted
 	}
+	// The sender's repair log has dropped the records. Fall back to a snapshot, unless the origin may still have them.
 	g := &p.current.repair.gap
 	originMayAnswer := sender != p && p.isDirectlyReachable(now) && g.attempts < slowAttempts
-	if trusted && !originMayAnswer && reply.From == p.current.stream.at().Seq+1 {
+	isFirstMissing := reply.From == p.current.stream.at().Seq+1
+	if trusted && isFirstMissing && !originMayAnswer {
 		p.current.stream.markLost()
 	}
 	if sender.origin == g.awaited {

@@ -53,10 +53,10 @@ func TestRepairerTrustsOnlyRequestedRecords(t *testing.T) {
 		}
 	}
 	gone := &RangeReply{Origin: 1, Epoch: 5, From: 1, Gone: true}
-	if c.repair.stepReply(now, c.peers.get(2), gone); len(c.snapshot.needy()) != 0 {
+	if c.repair.stepReply(now, c.peers.get(2), gone); len(c.snapshot.peersNeedingSnapshot()) != 0 {
 		t.Error("a third party forced a snapshot while the origin may still answer")
 	}
-	if c.repair.stepReply(now, c.peers.get(1), gone); len(c.snapshot.needy()) != 1 {
+	if c.repair.stepReply(now, c.peers.get(1), gone); len(c.snapshot.peersNeedingSnapshot()) != 1 {
 		t.Error("the stream needs no snapshot although its origin has dropped the records")
 	}
 }

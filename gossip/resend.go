@@ -17,8 +17,9 @@ const (
 	// UrgentFor is how long a node keeps sending an urgent record again. Repair delivers it after that.
 	UrgentFor = 250 * time.Millisecond
 
-	// A record is gossiped once a repeat has gone unacknowledged. The cost of gossip grows with the cluster, so the
-	// resender tolerates one more failed repeat for every peersPerFailure peers, up to maxFailures more.
+	// The resender falls back to gossip when its repeats go unacknowledged. In a small cluster, one failed repeat is
+	// enough. Gossip costs more in a larger cluster, so the resender tolerates one more failed repeat for every
+	// peersPerFailure live peers, up to maxFailures more.
 	peersPerFailure = 6
 	maxFailures     = 8
 )
@@ -33,20 +34,30 @@ const (
 type resender struct {
 	core *Core
 
-	urgentTo uint64        // The last urgent record.
-	until    time.Duration // When that record stops being urgent.
+	// The records of this node's stream up to the sequence number urgentTo are urgent, until the time urgentUntil.
+	urgentTo    uint64
+	urgentUntil time.Duration
 
-	// At dueAt, the peers should have acknowledged the records up to dueTo. dueAt is 0 while nothing is urgent.
+	// By the time dueAt, the peers should have acknowledged the records up to the sequence number dueTo. These records
+	// are called due. dueAt is 0 while nothing is urgent.
 	dueTo uint64
 	dueAt time.Duration
 
-	// resentTo is the last due record that has been sent again. failures counts the rounds in a row that have not brought
-	// all acknowledgements.
+	// resentTo is the value that dueTo had at the latest repeat. failures counts the consecutive repeats after which
+	// some peer still lacked a due record.
 	resentTo uint64
 	failures int
 
-	// gossipedTo is the last gossiped record. handedTo is the last one gossiped through a peer that acknowledged it.
-	gossipedTo, handedTo uint64
+	// gossipedTo is the value that dueTo had at the latest gossip. gossipedViaHolderTo is the same, but only for gossip
+	// that began at a peer that had acknowledged the records.
+	gossipedTo, gossipedViaHolderTo uint64
+}
+
+// urgentAcks summarizes which urgent records the peers have acknowledged.
+type urgentAcks struct {
+	lacking   []Origin // the peers that have not acknowledged all due records
+	holder    Origin   // one peer that has acknowledged all due records, or 0 if none has
+	heldByAll uint64   // the sequence number up to which every peer has acknowledged; at most resender.urgentTo
 }
 
 // Expedite marks the records that [Core.Propose] has taken so far as urgent. The Core sends them again every 20 ms, for
@@ -54,80 +65,115 @@ type resender struct {
 // them; see Outgoing.Gossip.
 func (c *Core) Expedite(now time.Duration) {
 	r := c.resender
-	r.urgentTo, r.until = c.own.received, now+UrgentFor
-	if lacking, _, _ := r.survey(now); r.dueAt == 0 || len(lacking) == 0 {
-		r.dueTo, r.dueAt = r.urgentTo, now+resendAfter
+	r.urgentTo = c.own.received
+	r.urgentUntil = now + UrgentFor
+
+	// Keep the current deadline while a peer lacks a due record. Otherwise a steady flow of new records would keep
+	// postponing the repeat.
+	isWaiting := r.dueAt != 0 && len(r.collectAcks(now).lacking) > 0
+	if !isWaiting {
+		r.setDeadline(now)
 	}
 }
 
+// setDeadline makes all urgent records due after the duration resendAfter.
+func (r *resender) setDeadline(now time.Duration) {
+	r.dueTo = r.urgentTo
+	r.dueAt = now + resendAfter
+}
+
+// tick repeats the records that are unacknowledged at their deadline. It sets another deadline, unless all urgent
+// records are acknowledged or would stop being urgent before it.
 func (r *resender) tick(now time.Duration) {
 	if r.dueAt == 0 || now < r.dueAt {
 		return
 	}
-	lacking, holder, heldByAll := r.survey(now)
-	if len(lacking) > 0 {
-		r.resend(heldByAll, lacking, holder)
+	acks := r.collectAcks(now)
+	if len(acks.lacking) > 0 {
+		r.resend(acks)
 	}
-	if r.dueTo, r.dueAt = r.urgentTo, now+resendAfter; heldByAll == r.urgentTo || r.dueAt > r.until {
+
+	r.setDeadline(now)
+	if acks.heldByAll == r.urgentTo || r.dueAt > r.urgentUntil {
 		r.dueAt = 0
 	}
 }
 
-// survey returns the reachable peers that lack a due record, one that lacks none (or 0), and the last urgent record
-// that all of them have acknowledged.
-func (r *resender) survey(now time.Duration) (lacking []Origin, holder Origin, heldByAll uint64) {
-	heldByAll = r.urgentTo
+// collectAcks summarizes the acknowledgements of the peers that can be expected to answer: those that have caught up,
+// are directly reachable, and have echoed a heartbeat of this node.
+func (r *resender) collectAcks(now time.Duration) urgentAcks {
+	acks := urgentAcks{heldByAll: r.urgentTo}
 	for _, p := range r.core.peers.all() {
 		if !p.isSynced() || !p.isDirectlyReachable(now) || !p.hasEchoed() {
 			continue
 		}
 		acked := p.current.vector.ackedUpTo()
-		if heldByAll = min(heldByAll, acked); acked < r.dueTo {
-			lacking = append(lacking, p.origin)
+		acks.heldByAll = min(acks.heldByAll, acked)
+		if acked < r.dueTo {
+			acks.lacking = append(acks.lacking, p.origin)
 		} else {
-			holder = p.origin
+			acks.holder = p.origin
 		}
 	}
-	return lacking, holder, heldByAll
+	return acks
 }
 
-// resend sends the newest due records that some peer lacks. It fills the datagram with later records, which the same
-// fault may have lost. holder is a peer that has acknowledged the due records, or 0 if none has. Gossip begins at
-// holder, because the path to it works.
-func (r *resender) resend(heldByAll uint64, lacking []Origin, holder Origin) {
+// resend sends one batch to each peer that lacks a due record. The batch holds the newest due records that some peer
+// lacks. Any remaining space goes to later urgent records, which the same fault may have lost.
+func (r *resender) resend(acks urgentAcks) {
 	c := r.core
-	first := r.dueTo - min(r.dueTo-heldByAll, MaxResent) + 1
+	dueCount := min(r.dueTo-acks.heldByAll, MaxResent)
+	first := r.dueTo - dueCount + 1
 	last := min(r.urgentTo, first+MaxResent-1)
 	records, _ := c.own.slice(first, last)
-	b := &Batch{First: first, Head: last, Records: records}
 	if len(records) == 0 {
 		return
 	}
-	if b.MACs = c.auth.batchMACs(b); len(b.MACs) > wire.MaxBatchMACs {
-		for _, o := range lacking {
+
+	b := &Batch{First: first, Head: last, Records: records}
+	b.MACs = c.auth.batchMACs(b)
+	if len(b.MACs) > wire.MaxBatchMACs {
+		for _, o := range acks.lacking {
 			c.out.sendBatch(c.peers.get(o), b)
 		}
-		return // A gossiped batch would need all MACs.
+		return // Gossip is impossible, because a gossiped batch must carry the MACs of all peers.
 	}
-	for _, o := range lacking {
+	for _, o := range acks.lacking {
 		c.out.sendTo(o, b)
 	}
+
+	if previousRepeatWorked := r.resentTo <= acks.heldByAll; previousRepeatWorked {
+		r.failures = 0
+	} else {
+		r.failures++
+	}
+	r.resentTo = r.dueTo
+	if r.failures > r.toleratedFailures() {
+		r.gossip(b, acks.holder)
+	}
+}
+
+// toleratedFailures returns how many consecutive repeats may fail before the records are gossiped.
+func (r *resender) toleratedFailures() int {
 	live := 0
-	for _, p := range c.peers.all() {
-		if p.alive(c.tickedAt) {
+	for _, p := range r.core.peers.all() {
+		if p.alive(r.core.tickedAt) {
 			live++
 		}
 	}
-	if r.failures++; r.resentTo <= heldByAll {
-		r.failures = 0
-	}
-	switch r.resentTo = r.dueTo; {
-	case r.failures <= min(live/peersPerFailure, maxFailures):
-	case holder != 0 && r.handedTo < r.dueTo:
-		r.gossipedTo, r.handedTo = r.dueTo, r.dueTo
-		c.out.gossip(holder, b)
+	return min(live/peersPerFailure, maxFailures)
+}
+
+// gossip asks the caller to gossip b, which holds the due records. holder is a peer that has acknowledged them, or 0.
+// Gossip begins at holder if there is one, because the path to that peer is known to work. The same due records are
+// gossiped at most twice: once without a holder, and once more when there is one.
+func (r *resender) gossip(b *Batch, holder Origin) {
+	switch {
+	case holder != 0 && r.gossipedViaHolderTo < r.dueTo:
+		r.gossipedTo, r.gossipedViaHolderTo = r.dueTo, r.dueTo
+		r.core.out.gossip(holder, b)
 	case r.gossipedTo < r.dueTo:
 		r.gossipedTo = r.dueTo
-		c.out.gossip(0, b)
+		r.core.out.gossip(0, b)
 	}
 }

@@ -28,7 +28,8 @@ type sharedLogState struct {
 	outageSince time.Duration       // the argument of SetOutage
 }
 
-// SharedLog is the part of a Core that serves nodes which share one durable log, in a database or in JetStream.
+// SharedLog holds the methods of a Core that apply only if the nodes share one durable log, in a database or in
+// JetStream.
 type SharedLog struct{ core *Core }
 
 // SharedLog returns the part of c that serves a shared log.
@@ -70,8 +71,8 @@ func (l SharedLog) ReportRead(now, asOf time.Duration, positions map[Origin]Posi
 // false for any other shared log, such as a JetStream stream.
 func (c *Core) hasDatabase() bool { return c.sharedLog.database != nil }
 
-// SetDatabase notifies the Core that the shared log is a database, in which r is registered. The caller must call it
-// before any other input.
+// SetDatabase notifies the Core that the shared log is a database. r is this node's registration there, through which
+// the Core learns of the other replicas. The caller must call SetDatabase before any other input.
 func (l SharedLog) SetDatabase(r fleet.Replica) {
 	c := l.core
 	c.sharedLog.database = r
@@ -83,10 +84,14 @@ func (c *Core) isRegistered(p *peer) bool {
 	return c.hasDatabase() && c.sharedLog.database.IsRegistered(uint64(p.origin))
 }
 
+// sharesDatabaseWith reports whether this node's shared log is a database, and p writes its records to it.
 func (c *Core) sharesDatabaseWith(p *peer) bool { return p.usesSharedLog() && c.hasDatabase() }
 
-// markReadIfLogged applies the latest call of ReportRead to p, if this node has a database and p writes to it. It is
-// also called for each new peer. This node would otherwise fetch that peer's records, and append them to the log again.
+// markReadIfLogged advances p's watermark to the position from the latest call of ReportRead. It does nothing unless
+// this node has a database and p writes to it.
+//
+// It must also be called for each new peer. Otherwise this node would treat the records that it has read from the log
+// as missing, fetch them, and append them to the log a second time.
 func (c *Core) markReadIfLogged(now time.Duration, p *peer) {
 	at, isLogged := c.sharedLog.positions[p.origin]
 	switch {
@@ -97,7 +102,8 @@ func (c *Core) markReadIfLogged(now time.Duration, p *peer) {
 	}
 }
 
-// trackLogged applies the positions, and adds their origins to the peer table.
+// trackLogged advances each origin's watermark to the position up to which the caller has read the shared log. It adds
+// unknown origins to the peer table, but not to the member list.
 func (c *Core) trackLogged(now time.Duration, positions map[Origin]Position) {
 	// The peer table may not have capacity for every origin. Add the origins with the newest epochs first, because
 	// those are the most likely to appear in the peers' version vectors.
@@ -118,9 +124,10 @@ func (c *Core) trackLogged(now time.Duration, positions map[Origin]Position) {
 	}
 }
 
-// markRead notes that the caller has read p's records in the shared log, up to the position at.
+// markRead notes that the caller has read p's records in the shared log, up to the position at. The read replaces an
+// echo as the proof of p's staleness bound.
 func (c *Core) markRead(now time.Duration, p *peer, at Position) {
-	c.learn(now, p, VectorEntry{Origin: p.origin, At: at, Based: true})
+	c.adoptEntry(now, p, VectorEntry{Origin: p.origin, At: at, Based: true})
 	if p.epoch() != at.Epoch {
 		return // The position is not in the epoch that this node knows for the origin.
 	}
@@ -138,15 +145,22 @@ func (c *Core) acknowledgeSharedLog() {
 }
 
 // OutageReport is a peer's latest report that it cannot read the database. A replica puts such a report into its
-// heartbeats. The caller collects the reports, and goes on answering checks while all replicas give one. The times are
-// on this node's clock.
+// heartbeats. The caller collects the reports, and goes on answering checks while every replica reports an outage. The
+// times are on this node's clock.
 type OutageReport struct {
-	AsOf   time.Duration // The peer reported after this time, and this node holds all that the peer had written by then.
-	ReadBy time.Duration // The peer's latest complete read had begun by this time.
+	// AsOf is a lower bound on the time at which the peer made the report. This node also holds every record that the
+	// peer had written by the time AsOf.
+	AsOf time.Duration
+
+	// ReadBy is an upper bound on the time at which the peer began its last complete read of the database.
+	ReadBy time.Duration
 }
 
-// SetOutage makes the heartbeats report that this node has not read the database since the time readAt. 0 ends that.
-// A replica of a large fleet exchanges heartbeats meanwhile, but only with the replicas that report the same.
+// SetOutage makes this node's heartbeats report that it has not read the database since the time readAt. If readAt is
+// 0, the outage is over and the reports stop.
+//
+// A replica of a large fleet normally sends no heartbeats. During its outage it does, but these heartbeats do not make
+// the replicas that can still read the database resume theirs.
 func (l SharedLog) SetOutage(readAt time.Duration) {
 	c := l.core
 	if readAt != 0 && c.sharedLog.outageSince == 0 {
@@ -166,7 +180,8 @@ func (l SharedLog) OutageOf(o Origin) OutageReport {
 	return report
 }
 
-// noteOutage takes the report in b, if there is one. Only an echo proves when the peer made it.
+// noteOutage stores the outage report in p's heartbeat b, if there is one. It ignores the report unless b echoes a
+// heartbeat of this node, because only an echo proves how recent the report is.
 func (p *peer) noteOutage(now time.Duration, b receivedHeartbeat) {
 	if length, isReported := b.Heartbeat.Outage(); isReported && b.echoed {
 		p.current.outage = OutageReport{AsOf: b.sent, ReadBy: now - length}

@@ -47,7 +47,7 @@ func (m *mixedCluster) takeOver() mixedNode {
 
 // atEachMoment runs test for each step of the interval at which a node stores the status of its peers.
 func atEachMoment(t *testing.T, test func(m *mixedCluster, wait time.Duration)) {
-	for wait := time.Duration(0); wait < persistView; wait += 100 * time.Millisecond {
+	for wait := time.Duration(0); wait < metadataDelay; wait += 100 * time.Millisecond {
 		t.Run(fmt.Sprint(wait), func(t *testing.T) { test(&mixedCluster{t: t}, wait) })
 	}
 }

@@ -58,7 +58,7 @@ func (s run) followedBy(next run) run {
 	if s.records == nil || next.records == nil {
 		return run{first: s.first, last: next.last}
 	}
-	return run{s.first, next.last, append(s.records, next.records...)}
+	return run{first: s.first, last: next.last, records: append(s.records, next.records...)}
 }
 
 // add takes records that start at sequence number first, and returns those that are new. The stream tracks at most
@@ -75,7 +75,7 @@ func (s *stream) add(first uint64, records []rescind.Record) (fresh []rescind.Re
 		n := s.seen(first)
 		if n == 0 {
 			n = min(s.unseen(first), uint64(len(records)))
-			s.remember(run{first, first + n - 1, records[:n]})
+			s.remember(run{first: first, last: first + n - 1, records: records[:n]})
 			fresh = append(fresh, records[:n]...)
 		}
 		n = min(n, uint64(len(records)))
@@ -147,8 +147,8 @@ func (s *stream) join() {
 		a := s.ahead[0]
 		s.ahead = slices.Delete(s.ahead, 0, 1)
 		switch {
-		case a.last <= s.received:
-		case a.records == nil:
+		case a.last <= s.received: // The watermark has already passed the run.
+		case a.records == nil: // The run's records were not kept, and the log must have no gap.
 			s.received, s.log = a.last, repairLog{}
 		default:
 			s.extend(a.records[s.received+1-a.first:])
@@ -162,7 +162,8 @@ func (s *stream) endAt(head uint64) {
 	s.ahead = slices.DeleteFunc(s.ahead, func(a run) bool { return a.first > s.head })
 	if n := len(s.ahead); n > 0 {
 		a := &s.ahead[n-1]
-		if a.last = min(a.last, s.head); a.records != nil {
+		a.last = min(a.last, s.head)
+		if a.records != nil {
 			a.records = a.records[:a.last+1-a.first]
 		}
 	}

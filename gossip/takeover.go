@@ -74,9 +74,13 @@ func (p *peer) isOnlyStored() bool { return p.stored.loaded && !p.current.claims
 
 // lists summarises the lists of the live peers. A start time is 0 if there is no such list.
 type lists struct {
-	earliest, latestInMemory, latestStored rescind.Millis
+	earliest       rescind.Millis // the earliest start time among all peers
+	latestInMemory rescind.Millis // the latest start time among the replicas in memory
+	latestStored   rescind.Millis // the latest start time among the peers with storage
 
-	latestColdStart rescind.Millis // The latest is the safest, because it lets the most lists count as missed.
+	// latestColdStart is the latest cold start that a peer announces; see takeover_coldstart.go. A later cold start is
+	// the safer one to inherit, because more running lists then count as missed.
+	latestColdStart rescind.Millis
 
 	fromMemory bool // A peer is in memory, or has taken over a list from memory.
 	mayChange  bool // A list in memory is provisional, or may yet get an earlier start time.
@@ -127,7 +131,8 @@ func (s *storeMembership) describe(now time.Duration, b *Heartbeat) {
 	s.dynamicMembership.describe(now, b)
 	start := s.start()
 	b.JoinsMemory, b.TookOver = true, start != 0
-	// A replica may not reach the missed holder, so this node withholds a start time that is too early.
+	// Announce no start time while this node knows of a list that it has missed. Its start time is then too early, and
+	// a replica that cannot reach the holder of that list would copy the wrong time.
 	if now := s.core.tickedAt; s.isSynced() && s.missedHolder(now) == nil {
 		b.ListStart = max(start, Always)
 		b.SetColdStart(s.coldStart(now))
@@ -138,8 +143,11 @@ func (s *storeMembership) describe(now time.Duration, b *Heartbeat) {
 	}
 }
 
+// isStarting reports whether this node has neither caught up, nor begun to answer checks from its own storage.
 func (s *storeMembership) isStarting() bool { return !s.isSynced() && !s.store.IsReady() }
 
+// advance moves a starting node's takeover forward. For a running node, it looks for a list in memory that this node
+// has missed, stores that list's start time, and fetches its records by anti-entropy.
 func (s *storeMembership) advance(now time.Duration) {
 	l, isStarting := s.lists(now), s.isStarting()
 	if s.refused != 0 && !l.fromMemory {
@@ -179,19 +187,28 @@ func (s *storeMembership) forgetRefusedList(now time.Duration) {
 // omits replicas that stopped long ago. So this node downloads a snapshot, unless both it and a peer have stored the
 // list before. Comparing the two sets is then cheaper, and does not write the list to a shared log again.
 func (s *storeMembership) takeOver(now time.Duration, l lists) {
-	c, start := s.core, max(l.latestInMemory, l.latestStored)
-	isHeld := func(p *peer) bool { return p.alive(now) && p.listStart() != 0 && s.holdsVectorOf(p) }
+	c := s.core
+	start := max(l.latestInMemory, l.latestStored)
+	involvesMemory := l.fromMemory || c.otherStore.hasMetMemory
+	hasSettledList := start != 0 && !l.mayChange
+	isCopied := func(p *peer) bool { return p.alive(now) && p.listStart() != 0 && s.holdsVectorOf(p) }
+
 	switch {
 	case s.queued != 0:
-	case start == 0 || l.mayChange || !l.fromMemory && !c.otherStore.hasMetMemory:
+		// The copy is complete, and the start time is already on its way to the storage.
+	case !hasSettledList || !involvesMemory:
+		// There is nothing to take over, or not yet.
 		s.target, s.needsSnapshot = 0, false
 	case s.target != start:
-		s.target, s.needsSnapshot = start, s.store.New || l.latestStored == 0
+		// Begin the copy, or begin it again because the list's start time has changed.
+		s.target = start
+		s.needsSnapshot = s.store.New || l.latestStored == 0
 		if !s.needsSnapshot {
 			c.antiEntropy.requireVerification(now)
 		}
 	case s.needsSnapshot || c.otherStore.holdsList(now):
-	case slices.ContainsFunc(s.peers.all(), isHeld) && s.dynamicMembership.isCaughtUp(now):
+		// Wait for the download, or for an incompatible replica that holds a list to stop.
+	case slices.ContainsFunc(s.peers.all(), isCopied) && s.dynamicMembership.isCaughtUp(now):
 		if s.save(start) {
 			s.coldStartAt = l.latestColdStart
 			c.commits.markComplete()
@@ -217,7 +234,8 @@ func (s *storeMembership) removeFormerMembers(now time.Duration) {
 // member of a rollout meets no replica in memory.
 func (s *storeMembership) observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat) {
 	s.dynamicMembership.observeHeartbeat(now, p, b)
-	if !b.echoed || !b.InMemory && !b.TookOver || !s.isStarting() {
+	hasListFromMemory := b.InMemory || b.TookOver
+	if !b.echoed || !hasListFromMemory || !s.isStarting() {
 		return
 	}
 	for _, v := range b.Vector {
@@ -248,8 +266,10 @@ func (s *storeMembership) save(start rescind.Millis) bool {
 	return true
 }
 
-// defersToUsedDisk reports whether new storage must leave a later start time to a peer with a used disk. That peer may
-// refuse the time, but would copy it from this node like any other record.
+// defersToUsedDisk reports whether this node must not store the start time yet. That is so if its storage is new, the
+// time is later than its current one, and a peer is starting from a disk that was in use before. That peer must decide,
+// because it may refuse the time. If this node stored the time, the peer would copy it like any other record, and could
+// not refuse it.
 func (s *storeMembership) defersToUsedDisk(start rescind.Millis) bool {
 	hasUsedDisk := func(p *peer) bool {
 		return p.alive(s.core.tickedAt) && p.current.claims.latestHeartbeat().HasUsedDisk()
@@ -279,24 +299,29 @@ func (s *storeMembership) catchesUpByAntiEntropy() bool {
 // forgetReplicaAfter replaces Config.ForgetAfter for a peer in memory, which never returns once it has stopped.
 const forgetReplicaAfter = 30 * time.Second
 
-// prune forgets silent peers in memory if this node's side is the majority. As in package count, a node with storage is
-// older than all replicas, and so wins a tie against them.
+// prune removes the replicas in memory that have been unreachable for forgetReplicaAfter, but only if this node is on
+// the majority's side. It wins a tie if all unreachable peers are in memory. That matches package count, where the
+// older side wins a tie, and a node with storage is older than all replicas.
 func (s *storeMembership) prune(now time.Duration) {
 	var due []*peer
-	margin, winsTie := 1, true
+	reachable, unreachable := 1, 0 // This node counts too.
+	winsTie := true
 	for _, p := range s.peers.all() {
 		switch {
 		case p.hasLeft() || !s.peers.isListed(now, p):
 		case p.alive(now) && p.isSynced():
-			margin++
+			reachable++
 		case !p.alive(now):
-			margin, winsTie = margin-1, winsTie && p.isInMemory()
+			unreachable++
+			winsTie = winsTie && p.isInMemory()
 			if p.isInMemory() && p.liveness.silence(now) > forgetReplicaAfter {
 				due = append(due, p)
 			}
 		}
 	}
-	if margin > 0 || margin == 0 && winsTie {
+
+	isMajority := reachable > unreachable || reachable == unreachable && winsTie
+	if isMajority {
 		for _, p := range due {
 			s.peers.remove(now, p)
 		}
@@ -348,6 +373,7 @@ func (c *Core) waitWithoutList(now time.Duration) StoreWait {
 	case c.otherStore.holdsList(now):
 		return WaitsForOtherStore
 	case !store.New && c.cfg.Members != nil, slices.ContainsFunc(c.peers.all(), isRunning):
+		// This node will not start an empty list: it is a named member with used storage, or can copy from a peer.
 	case c.otherStore.isRecent(now):
 		return WaitsForOtherStore
 	case c.otherStore.hasMetMemory:

@@ -6,16 +6,19 @@ import (
 	"rescind"
 )
 
-// A store starts cold if it becomes ready without meeting a holder of the list, whether it is new or restarts. The
-// store's start time then rests on the assumption that no list in memory was running. That moment is the cold start of
-// the store's list. Heartbeats carry it, and every store or replica that copies the list inherits it.
+// A node with storage, new or restarted, may become ready without meeting any node that holds the revocation list. It
+// then assumes that no replicas in memory are running with a list of their own. The time at which it makes that
+// assumption is called the cold start of its list. Heartbeats carry that time, and every node that copies the list
+// inherits it.
 //
-// A list in memory that had started by that time disproves the assumption: the store has missed that list. This is the
-// one case in which the later of two start times wins among replicas.
+// The assumption was wrong if a list in memory turns up that started after the stored list's start time, but no later
+// than the cold start. The stored list has then missed the list in memory, and its own start time is too early. This is
+// the one case in which replicas prefer the later of two start times.
 
 func (p *peer) coldStart() rescind.Millis { return p.current.claims.latestHeartbeat().ColdStart() }
 
-// misses reports whether the list with start and coldStart has missed the list whose start time is otherStart.
+// misses reports whether a list has missed another one, whose start time is otherStart. start and coldStart are the
+// first list's start time and cold start.
 func misses(start, coldStart, otherStart rescind.Millis) bool {
 	return start < otherStart && otherStart <= coldStart
 }

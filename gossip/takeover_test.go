@@ -88,7 +88,7 @@ func TestStoreWaitsForTheLatestRecordsOfAHolder(t *testing.T) {
 	m.logOut(holder)
 	m.run(HeartbeatEvery)
 	store.Step(m.now, snapshot[0])
-	if m.run(2 * knownByOthers); store.set.Len() == 0 {
+	if m.run(2 * maxPeerWait); store.set.Len() == 0 {
 		t.Fatal("the store has not taken the snapshot")
 	}
 	if store.Synced() {
@@ -98,7 +98,7 @@ func TestStoreWaitsForTheLatestRecordsOfAHolder(t *testing.T) {
 	earlierRelease := m.start(false) // It ignores replicas in memory, and so catches up without their list.
 	earlierRelease.cfg.Store, earlierRelease.membership = nil, earlierRelease.dynamic()
 	earlierRelease.MarkFirstNode()
-	if m.run(2 * knownByOthers); store.Synced() {
+	if m.run(2 * maxPeerWait); store.Synced() {
 		t.Fatal("the store has caught up with a member that does not hold the list")
 	}
 
@@ -118,7 +118,7 @@ func TestStoreWaitsForALogoutThatOnlyOneOfTwoHoldersHas(t *testing.T) {
 	m.logOut(second)
 
 	store := m.start(false)
-	if m.run(knownByOthers - time.Second); store.Synced() {
+	if m.run(maxPeerWait - time.Second); store.Synced() {
 		t.Fatal("the store has caught up without the second holder's logout")
 	}
 	m.loses = nil
@@ -157,7 +157,7 @@ func TestStoreVerifiesItsSnapshotWithASlowHolder(t *testing.T) {
 		return isRound && to == store
 	}
 
-	for end := m.now + knownByOthers; !store.Synced(); m.run(50 * time.Millisecond) {
+	for end := m.now + maxPeerWait; !store.Synced(); m.run(50 * time.Millisecond) {
 		for _, message := range due[m.now] {
 			store.Step(m.now, message)
 		}

@@ -50,7 +50,7 @@ func TestNoAcknowledgementWithoutABase(t *testing.T) {
 			t.Errorf("tells %+v", v)
 		}
 	}
-	c.learn(time.Second, c.peers.get(1), VectorEntry{Origin: 1, At: pos(4, 9), Based: true})
+	c.adoptEntry(time.Second, c.peers.get(1), VectorEntry{Origin: 1, At: pos(4, 9), Based: true})
 	commit, after = committed(c, time.Second)
 	if commit == nil || commit.Watermarks[1] != (pos(5, 1)) {
 		t.Fatalf("with the base: commit %+v", commit)

@@ -17,9 +17,10 @@ import (
 // gives a lower and an upper bound for the skew (Cristian, "Probabilistic Clock Synchronization", 1989). A delayed
 // message makes the bounds wider, but never wrong.
 //
-// The majority of the clocks is right. Two replicas have no majority, so a tie needs a further rule. Each node
-// announces whether it has a reason of its own to suspect its clock. A node wins a tie if it has none, and all of its
-// opponents have one. At most one side can win, and otherwise both count as wrong.
+// If clocks disagree, the majority is assumed to be right. A tie, as between two replicas, needs a further rule. Each
+// node announces whether it has independent evidence against its own clock; see the method examine. A node wins a tie
+// if it does not suspect its clock, and every node that disagrees with it does suspect its own. At most one side can
+// win. If neither does, both clocks count as wrong.
 type wallClock struct {
 	peers *peerTable
 
@@ -32,7 +33,7 @@ type wallClock struct {
 	agreedOffset time.Duration
 	hasAgreed    bool
 
-	isSuspect bool // See the method examine.
+	isSuspect bool // This node has evidence against its own clock; see the method examine.
 }
 
 // skew is the wallClock's state for one peer. The fields least and most are the lower and the upper bound on how far
@@ -76,11 +77,12 @@ func (w *wallClock) observe(now time.Duration, wall rescind.Millis) (offset time
 // suspectBeyond is the smallest error that makes a clock suspect. If two clocks disagree, one is at least this wrong.
 const suspectBeyond = rescind.MaxClockSkew / 2
 
-// examine decides whether this node suspects its clock. It does in three cases:
+// examine decides whether this node suspects its own clock. The node does so in three cases:
 //
-//   - The clock has jumped since most clocks last agreed with it.
-//   - The database's clock contradicts it.
-//   - No database can confirm it, and most clocks have never agreed with it. So a new node loses to a running one.
+//   - The clock has jumped since a majority of the clocks last agreed with it.
+//   - The database's clock contradicts this node's clock.
+//   - No reading of a database's clock is available, and a majority has never agreed with this node's clock. A new node
+//     therefore loses a tie against a running one.
 //
 // database is nil unless the node has one. isSynced is the result of Core.Synced.
 func (w *wallClock) examine(database fleet.Replica, isSynced bool) {
@@ -98,8 +100,9 @@ func (w *wallClock) examine(database fleet.Replica, isSynced bool) {
 	w.isSuspect = hasJumped || isUnconfirmed
 }
 
-// agreesWithMost counts this node's own clock too. It includes the peers that are unreachable, so that a short fault
-// of the network does not clear a clock that has jumped.
+// agreesWithMost reports whether a majority of the measured clocks, including this node's own, agree with this node's
+// clock. Unreachable peers count too. Otherwise a node whose clock has jumped would stop suspecting it during a short
+// network fault.
 func (w *wallClock) agreesWithMost() bool {
 	margin := 1
 	for _, p := range w.peers.all() {
@@ -153,7 +156,8 @@ func (w *wallClock) disagreement(now time.Duration) (behind time.Duration, off b
 	}
 
 	agreeing := 1 + measured - len(excessive) // This node's own clock counts too.
-	if agreeing > len(excessive) || agreeing == len(excessive) && winsTie {
+	isTie := agreeing == len(excessive)
+	if agreeing > len(excessive) || isTie && winsTie {
 		return 0, false
 	}
 	slices.Sort(excessive)
