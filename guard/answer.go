@@ -15,7 +15,7 @@ func (m *mismatchLog) writeError(w http.ResponseWriter, err error, realm string)
 	problem.WriteToUser(w, err, realm)
 }
 
-// noteWithheld logs what the answer to err leaves out, once for each cause.
+// noteWithheld logs the details of err that problem.WriteToUser hides from the end user, once for each cause.
 func (m *mismatchLog) noteWithheld(err error) {
 	if _, withheld := problem.DescribeToUser(err); !withheld {
 		return
@@ -24,13 +24,13 @@ func (m *mismatchLog) noteWithheld(err error) {
 	kind := problem.Of(err)
 	if m.isNew(kind.Name + ": " + problem.Advice(err)) {
 		_, detail := problem.Describe(err)
-		m.log.Warn("refused a request", "status", kind.Status, "detail", placesInFields.Replace(detail),
-			"error", placesInFields.Replace(err.Error()))
+		m.log.Warn("refused a request", "status", kind.Status, "detail", placeRenamer.Replace(detail),
+			"error", placeRenamer.Replace(err.Error()))
 	}
 }
 
-// noteWarnings logs each warning of a logout once. The audit log has the warnings of every logout. A script never
-// sees a token, so it gets no warning about that.
+// noteWarnings logs each distinct warning of a logout once. The audit log has the warnings of every logout. It skips
+// the warning that the node has seen no token yet, because a script that bans users never sees one.
 func (m *mismatchLog) noteWarnings(ctx context.Context, warnings []string) {
 	for _, warning := range warnings {
 		if warning != problem.NoTokenSeen && m.isNew(warning) {

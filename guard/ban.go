@@ -14,7 +14,7 @@ var errUserSuspended = problem.Refuse(problem.ErrSubjectSuspended, "revocation",
 // Suspend refuses all tokens of a user, including those of later logins, until Reinstate is called or
 // rescind.MaxSuspension has passed. It replaces the end of an earlier suspension. LogoutUser describes the errors.
 func (g *Guard) Suspend(ctx context.Context, user string) error {
-	return g.decide(ctx, user, logout.Target{Action: logout.Suspend})
+	return g.changeSuspension(ctx, user, logout.Target{Action: logout.Suspend})
 }
 
 // SuspendUntil is Suspend with an end, which must lie in the future, and at most rescind.MaxSuspension ahead. A later
@@ -27,20 +27,21 @@ func (g *Guard) SuspendUntil(ctx context.Context, user string, until time.Time) 
 	if until.IsZero() { // The node would take it for a suspension without an end.
 		return &rescind.InvalidError{Field: "until", Problem: "is zero; for a ban without an end, call Suspend"}
 	}
-	return g.decide(ctx, user, logout.Target{Action: logout.Suspend, Until: until})
+	return g.changeSuspension(ctx, user, logout.Target{Action: logout.Suspend, Until: until})
 }
 
 // Reinstate lifts the suspension of a user, whose earlier tokens stay refused. It waits as LogoutUser does. If the user
 // is not suspended, it ends no token.
 func (g *Guard) Reinstate(ctx context.Context, user string) error {
-	return g.decide(ctx, user, logout.Target{Action: logout.Reinstate})
+	return g.changeSuspension(ctx, user, logout.Target{Action: logout.Reinstate})
 }
 
-// decide suspends or reinstates a user.
+// changeSuspension suspends or reinstates a user.
 //
-// The node dates a decision after the latest one that it holds. A replica whose lease has expired may lack the latest
-// decision, and could date this one before it. The call of Check makes such a replica catch up first.
-func (g *Guard) decide(ctx context.Context, user string, req logout.Target) error {
+// Of several suspensions and reinstatements of one user, the latest wins, so the node dates a new one after the latest
+// that it holds. A replica whose lease has expired may lack that one, and could choose too early a date. The call of
+// Check makes such a replica catch up first.
+func (g *Guard) changeSuspension(ctx context.Context, user string, req logout.Target) error {
 	g.node.Check(rescind.Token{})
 	return g.revokeUser(ctx, user, req)
 }
@@ -66,9 +67,10 @@ type UserStatus struct {
 // UserStatus says from memory why a user's tokens are refused. Name the user as for Suspend. Unless that name is
 // invalid, an error means that the replica cannot know, and token.Status gives 503.
 //
-// Like a check, UserStatus looks under the issuer's name and aliases, and under the user with and without a prefix. Two
-// further names stand only in tokens, so it knows them once this replica has seen such a token: an iss that Config does
-// not name, and a sub beside Config.UserClaim.
+// Like a check, UserStatus looks for records under the issuer's name and aliases, and under the user with and without a
+// prefix. Records may also be under two names that only tokens contain: an iss that Config does not list, and the
+// user's sub if Config.UserClaim is another claim. UserStatus finds those records only after this replica has seen such
+// a token.
 func (g *Guard) UserStatus(user string) (UserStatus, error) {
 	if user == "" {
 		return UserStatus{}, &rescind.InvalidError{Field: "user", Problem: "must not be empty"}
@@ -79,8 +81,9 @@ func (g *Guard) UserStatus(user string) (UserStatus, error) {
 		}
 	}
 
+	// If the guard's issuer settings do not match the list, a ban may be stored under a name that the guard lacks.
 	keeper := g.verifier.NameKeeper()
-	if err := keeper.Check(context.Background()); err != nil && !keeper.MayOnlyBan(err) { // It may lack a ban's name.
+	if err := keeper.Check(context.Background()); err != nil && !keeper.MayOnlyBan(err) {
 		return UserStatus{}, problem.RefuseVerdict(rescind.Unknown)
 	}
 
@@ -97,12 +100,13 @@ func (g *Guard) UserStatus(user string) (UserStatus, error) {
 
 // endedBy returns UserStatus.EndedBefore for the record with the latest cutoff.
 func (g *Guard) endedBy(record rescind.Record) time.Time {
-	// A withdrawn issuer's new tokens are refused too, while the record lasts.
+	// The cutoff rescind.Ever belongs to a withdrawn issuer. Even its new tokens are refused until the record expires.
 	if record.IssuedBefore == rescind.Ever {
 		return record.ExpiresAt.Time()
 	}
 
-	// A new list stores its start as a logout of all users, for readers that know no start time.
+	// A new list also stores its start time as a logout of all users, for programs that cannot read a start time. That
+	// record is nobody's logout, so UserStatus leaves it out.
 	if g.node.Check(rescind.Token{IssuedAt: record.IssuedBefore}) == rescind.Predated {
 		return time.Time{}
 	}

@@ -45,16 +45,17 @@ func (g *Guard) CheckClaims(ctx context.Context, c Claims) error {
 // LogoutClaims is LogoutToken for a token that the application has verified. It ends the session, or else the token.
 func (g *Guard) LogoutClaims(ctx context.Context, c Claims) error {
 	plan := g.verifiedByApp(c).PlanLogout()
-	out, err := g.logouts.CarryOut(ctx, plan, byMethod, logout.Wait{})
-	return advise(g.result(ctx, out, err))
+	out, err := g.logouts.CarryOut(ctx, plan, fromApplication, logout.Wait{})
+	return advise(g.logoutError(ctx, out, err))
 }
 
 // UseOnce is CheckClaims for a token that works once, such as a reset link. It returns nil for the first use, and
 // afterwards an error that matches token.ErrConsumed.
 //
-// UseOnce is strict if the node, or a follower's member, has a database or one-time.strict: at most one use then
-// succeeds in the cluster. Otherwise two replicas that are asked at once may both agree. Replicas in memory refuse a
-// use that follows the first one, because UseOnce waits for them as a logout does.
+// At most one use succeeds in the whole cluster if the node has a database or the setting one-time.strict. For a
+// follower, its member must have one of them. Otherwise two replicas that get the token at the same moment may both
+// accept it. Replicas with the list in memory still refuse a use that starts after the first one has returned, because
+// UseOnce waits for them as a logout does.
 func (g *Guard) UseOnce(ctx context.Context, c Claims) error {
 	node := g.logouts.Node
 	if !node.Has(nodeapi.HasConsume) {
@@ -75,7 +76,8 @@ func (g *Guard) verifiedByApp(c Claims) token.AppVerified {
 	})
 }
 
-// strictIfOn falls back to the mode rescind.Available if strict mode is off. A follower learns that only by trying.
+// strictIfOn consumes a token in the requested mode if the node has strict mode, and otherwise in rescind.Available. A
+// follower learns only from the error rescind.ErrStrictOff that its member lacks strict mode.
 type strictIfOn struct{ node *nodeapi.Adapter }
 
 func (c strictIfOn) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {

@@ -52,8 +52,9 @@ var errUndated = &token.Error{
 	Advice: "add iat to the tokens that you mint",
 }
 
-// explainUndated replaces err by errUndated if the refused token has no time of issue and would pass if it had been
-// issued after every logout. Such a token may come from a new login.
+// explainUndated replaces err by errUndated if the token may be refused only because it lacks a time of issue. The
+// logout of a user refuses such a token even if it comes from a later login. To recognise the case, explainUndated asks
+// the list whether the same token would be revoked if it were newer than every logout.
 func (g *Guard) explainUndated(raw string, err error) error {
 	hasOtherCause := errors.Is(err, rescind.ErrSuspended) || errors.Is(err, token.ErrReused)
 	if !errors.Is(err, token.ErrRevoked) || hasOtherCause {

@@ -1,15 +1,19 @@
 package token
 
-// A check decides, and then calls learn. This file and the other files advice_*.go turn what the verifier has learned
-// into hints in the log, warnings in receipts, and errors of logouts that end nothing. No verdict depends on them.
+// The verifier remembers facts about the tokens that it sees, such as "an access token had a session". A check first
+// reaches its verdict, and then calls learn. The files advice_*.go turn the facts into hints in the log, warnings in
+// receipts, and errors for logouts that end nothing. No check's verdict depends on the facts.
 //
-// Anybody may hold a signed token that no check accepts, such as an ID token. So a fact that narrows a logout, or
-// silences a warning, comes only from an accepted token. Any signed token may teach the other facts, because a wrong
-// setting shows in the tokens that it refuses. advice_facts.go lists both kinds.
+// Anybody may hold a signed token that no check accepts, such as an ID token. Such a token must not make a logout end
+// fewer tokens, or silence a warning, so only accepted tokens teach the facts with those effects. Any signed token may
+// teach the other facts, because a wrong setting often shows only in refused tokens. advice_facts.go lists both kinds.
 //
-// Traffic changes four more things, and none narrows a logout. A valid token that is dated ahead moves the cutoff of
-// logouts ahead (IssuerClock). An unknown key starts a fetch of the key set, and a reference to a status list starts a
-// fetch of that list. The caches keep what a signature has proved, and never a verdict.
+// Apart from the facts, incoming tokens change four things. None of them makes a logout end fewer tokens:
+//
+//   - A valid token whose time of issue is in the future moves the cutoff of later logouts ahead; see IssuerClock.
+//   - A token with an unknown key starts a fetch of the key set.
+//   - A token that refers to a status list starts a fetch of that list.
+//   - The caches remember that a signature is good. They never remember a verdict.
 
 import (
 	"hash/maphash"
@@ -22,7 +26,8 @@ import (
 type seen struct {
 	facts factSet
 
-	// seed makes the keys of recentUsers. It tells the issuers apart, and an issuer's settings before and after a change.
+	// seed is the seed of hashUser. Each seen has its own, so the same user ID gets different keys in recentUsers under
+	// two issuers, and before and after a change of the settings that read an issuer's claims.
 	seed maphash.Seed
 
 	loggedNeeds sync.Map // The keys are the messages that reportNeeds has logged.
@@ -30,29 +35,33 @@ type seen struct {
 
 func newSeen() *seen { return &seen{seed: maphash.MakeSeed()} }
 
-// credit says how far a token is believed. A higher credit has the bits of the lower one.
-type credit = uint32
+// stage says how far a token has come in a check, which decides the facts that it may teach. asAccepted includes the
+// bit of asSigned, so an atomic Or keeps the higher of two stages.
+type stage = uint32
 
 const (
-	asSigned   credit = 0b01 // A trusted key has signed the token.
-	asAccepted credit = 0b11 // A check has accepted the token too.
+	asSigned   stage = 0b01 // A trusted key has signed the token.
+	asAccepted stage = 0b11 // A check has accepted the token too.
 )
 
-// learn is a check's only call of the advice. err is the result of checking a with the options r. For a cached token
-// that has passed before, learn costs one load.
+// learn records what the token a shows, after a check with the options r has returned err. For a cached token that has
+// been accepted before, learn costs one atomic load.
 func (v *Verifier) learn(a *signedToken, r *verifyOptions, err error) {
 	switch {
 	case err != nil:
 		a.teach(asSigned)
 		v.learnRefusal(a, r, err)
 	case a.taught.Load() != asAccepted:
-		a.teach(v.creditOf(a, r))
+		a.teach(v.stageReached(a, r))
 	}
 }
 
-// creditOf returns the credit of a token that has passed with the options r, although a check may still refuse it.
-func (v *Verifier) creditOf(a *signedToken, r *verifyOptions) credit {
-	if r.forRoute || r.purpose == forOtherToken { // Observe teaches the rest if the route accepts the token.
+// stageReached returns the stage of a token that has passed a verification with the options r. Passing does not always
+// mean asAccepted: a route may still refuse the token, and logouts and inspections take tokens that a check refuses.
+func (v *Verifier) stageReached(a *signedToken, r *verifyOptions) stage {
+	// A route may still refuse its token; if it does not, Observe calls teach. A token that a request only carries
+	// beside its own has not had its audience checked.
+	if r.forRoute || r.purpose == forOtherToken {
 		return asSigned
 	}
 
@@ -83,13 +92,14 @@ func (v *Verifier) wouldPassCheck(a *signedToken) bool {
 	return v.checkClaims(a, asCheck, now) == nil && v.checkLists(a, asCheck, now) == nil
 }
 
-// teach records what a shows with the given credit, unless a has already taught that.
+// teach records the facts that the token a shows at the stage reached. It does nothing if a has been at that stage
+// before.
 //
-// It loads the issuer's facts once, and skips the costly tests whose result it knows. It writes only if a fact is new,
-// because a write invalidates the cache line for every processor that reads it.
-func (a *signedToken) teach(c credit) {
+// teach loads the issuer's facts once, and skips the costly tests for facts that are already known. It writes them only
+// if one is new, because a write invalidates the cache line for every processor that reads it.
+func (a *signedToken) teach(reached stage) {
 	taught := a.taught.Load()
-	if taught >= c {
+	if taught >= reached {
 		return
 	}
 
@@ -99,14 +109,15 @@ func (a *signedToken) teach(c credit) {
 		found |= a.signedFacts(known)
 		a.verifier.reviewToken(a)
 	}
-	if c == asAccepted {
+	if reached == asAccepted {
 		found |= a.acceptedFacts(known)
 	}
 	if !known.has(found) {
 		a.verifier.addFacts(&a.Verified, found)
 	}
 
-	a.taught.Or(c) // This comes last, so that a parallel check of the same token cannot return before the facts exist.
+	// This comes last, so that a parallel check of the same token cannot return before the facts exist.
+	a.taught.Or(reached)
 }
 
 // learnRefusal records a refusal that indicates a wrong setting, and passes it to VerifierConfig.Review.

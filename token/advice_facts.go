@@ -9,8 +9,11 @@ import (
 	"rescind/internal/base/misprint"
 )
 
-// facts is a set of things that tokens have shown at least once. A fact is never forgotten, so a hint that is logged
-// when its fact is added is logged once.
+// facts is a bit set. Each bit records something that at least one token has shown. A bit is never cleared, so a hint
+// that is logged when its fact is added appears once.
+//
+// A "misprint" is an ID that a program has formatted wrongly, such as 1.234567e+06; see package misprint. A "machine's
+// token" is one that a client has got for itself, without a user; see Verified.IsOfMachine.
 type facts uint64
 
 const (
@@ -29,7 +32,7 @@ const (
 	anyToken                // A token had a good signature.
 	marksKinds              // A token was marked as a refresh token or as an access token.
 	hadPrefix               // A token had the SubjectPrefixClaim.
-	missedUser              // A token lacked the claim that names its user, and no earlier access token made up for it.
+	missedUser              // A token lacked its user claim: a refresh token, or an access token before namedUser.
 	colonInUser             // A user's ID contained a colon, although the issuer has a SubjectPrefixClaim.
 	longSession             // A provider's session was older than the record of its logout would be.
 	loggedOutWithoutSession // A logout token named a session of a user whose access token had none.
@@ -39,17 +42,17 @@ const (
 	refreshLackedUserClaim  // A refresh token lacked the issuer's SubjectClaim.
 	refreshLackedPrefix     // A refresh token lacked the issuer's SubjectPrefixClaim.
 
-	// learnLink finds these facts. The first comes only from accepted tokens.
+	// learnLink finds these facts. Only accepted tokens teach subIsUser.
 	subIsUser    // The SubjectClaim and sub have named one user by the same value.
 	subIsNotUser // The SubjectClaim and sub have named one user by different values.
 
 	// Only a guard learns these facts, from any signed access or refresh token.
-	anyUser            // A token was not a machine's.
-	userHadSubject     // Such a token had a subject.
-	accessHadNoSession // An access token had no session.
-	sessionIsNoLogin   // An access token's session was zero, or was its user.
-	judgedSub          // The guard has looked for a user's ID beside the sub of an access token.
-	userBesideSub      // It has found one that differs from sub.
+	anyUser             // A token was not a machine's.
+	userHadSubject      // A token that was not a machine's had a subject.
+	accessHadNoSession  // An access token had no session.
+	sessionIsNoLogin    // An access token's session ID was all zeros, or was equal to its user's ID.
+	comparedSubWithUser // hasUserBesideSub has run for an access token, and need not run again.
+	userBesideSub       // That token had a claim such as user_id, whose value differed from sub.
 
 	// Refusals teach these facts.
 	refusedAsTooLong      // See errLongerThanAccessLifetime.
@@ -59,7 +62,8 @@ const (
 	// This fact belongs to the verifier, and not to an issuer.
 	judgedFirstSignature // A token had a good signature, or the verifier has warned of a bad one.
 
-	// The remaining bits belong to hadClaim and hadMisprint.
+	// The remaining bits are two arrays: hadClaim has one bit for each scope, and hadMisprint has one for each kind of
+	// misprint in a subject, and one for each kind in a session.
 	firstClaim
 	firstMisprint = firstClaim << (rescind.ScopeIss + 1)
 	_             = firstMisprint << (2*misprint.Kinds - 1) // This does not compile if the bits run out.
@@ -109,7 +113,8 @@ func (s *factSet) add(found facts) (added facts) {
 	return found &^ facts(s.bits.Or(uint64(found)))
 }
 
-// signedFacts returns the facts that a shows even if a check refuses it. It may leave out those that are known.
+// signedFacts returns the facts that the token a shows even if a check refuses it. known has the facts of its issuer so
+// far, which the result may leave out. signedFacts may also record a link in recentUsers.
 func (a *signedToken) signedFacts(known facts) facts {
 	isAccess, isRefresh := a.isAccessToken(), a.Type == TypeRefresh
 
@@ -134,7 +139,7 @@ func (a *signedToken) signedFacts(known facts) facts {
 		found |= longSession.when(!known.has(longSession) && a.isOfLongSession())
 		found |= a.learnLinkIfItWidens()
 	}
-	if a.verifier.config.Guard != nil && a.expires() {
+	if a.verifier.config.Guard != nil && a.meetsExpRule() {
 		found |= a.guardFacts(known)
 	}
 	return found
@@ -152,11 +157,13 @@ func (a *signedToken) refreshFacts(known facts) (found facts) {
 	return found
 }
 
-// guardFacts is the part of signedFacts for a guard, whose application can change the tokens that it mints.
+// guardFacts is the part of signedFacts that only a guard needs. These facts lead to advice on how to mint tokens, and
+// to the errors of usersLackSubjects and usersLackSessions.
 func (a *signedToken) guardFacts(known facts) (found facts) {
 	user, session := a.Token.Subject, a.Token.Session
-	if ofUser := anyUser | userHadSubject.when(user != ""); !known.has(ofUser) {
-		found |= ofUser.when(!a.IsOfMachine())
+	userFacts := anyUser | userHadSubject.when(user != "")
+	if !known.has(userFacts) { // IsOfMachine may search the claims.
+		found |= userFacts.when(!a.IsOfMachine())
 	}
 	if a.Type == TypeRefresh {
 		return found
@@ -169,13 +176,14 @@ func (a *signedToken) guardFacts(known facts) (found facts) {
 
 	isZero := session != "" && strings.TrimLeft(session, "0-") == "" // A field that was never set yields zeros.
 	found |= sessionIsNoLogin.when(isZero || session == user)
-	if a.issuer.SubjectClaim == "" && !known.has(judgedSub) && !a.IsOfMachine() {
-		found |= judgedSub | userBesideSub.when(a.hasUserBesideSub())
+	if a.issuer.SubjectClaim == "" && !known.has(comparedSubWithUser) && !a.IsOfMachine() {
+		found |= comparedSubWithUser | userBesideSub.when(a.hasUserBesideSub())
 	}
 	return found
 }
 
-// acceptedFacts returns the facts that a proves because a check has accepted it. It may leave out those that are known.
+// acceptedFacts returns the facts that the token a shows because a check has accepted it. The result may leave out the
+// facts in known. acceptedFacts also records the token's user in recentUsers.
 func (a *signedToken) acceptedFacts(known facts) (found facts) {
 	switch {
 	case a.isAccessToken():
@@ -208,7 +216,10 @@ func (a *signedToken) accessFacts(known facts) facts {
 	found |= hadIssuedAt.when(a.claims.issued != 0)
 	found |= hadNoClient.when(t.ClientID == "")
 	found |= namedUser.when(!known.has(namedUser) && a.namesUser())
-	if t.Subject == "" && known&(userHadNoSubject|hadClaim(rescind.ScopeSub)) == 0 {
+
+	// IsOfMachine may search the claims, and userHadNoSubject does not matter once any token has had a subject.
+	isSettled := known.has(userHadNoSubject) || known.has(hadClaim(rescind.ScopeSub))
+	if t.Subject == "" && !isSettled {
 		found |= userHadNoSubject.when(!a.IsOfMachine())
 	}
 	return found
@@ -216,8 +227,8 @@ func (a *signedToken) accessFacts(known facts) facts {
 
 func (a *signedToken) isAccessToken() bool { return slices.Contains(a.issuer.types, a.Type) }
 
-// expires reports whether a has exp, or needs none.
-func (a *signedToken) expires() bool { return a.claims.exp != 0 || a.issuer.AllowNoExp }
+// meetsExpRule reports whether the token a has exp, or its issuer allows tokens without exp.
+func (a *signedToken) meetsExpRule() bool { return a.claims.exp != 0 || a.issuer.AllowNoExp }
 
 // namesUser reports whether a has the claim by which its issuer's settings name a user. It may search the claims.
 func (a *signedToken) namesUser() bool {

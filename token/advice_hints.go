@@ -16,8 +16,10 @@ import (
 func (v *Verifier) logHints(t *Verified, added facts) {
 	log, issuer := v.config.Logger, t.issuer
 
-	isRefusedOrAllowed := t.Token.Subject == "" && issuer.RefuseMissing != nil // See check_missing.go.
-	if added.has(missedUser) && !isRefusedOrAllowed {
+	// With RefuseMissing, a token without any subject needs no hint. Either the check refuses that token and reports
+	// why (see check_missing.go), or such tokens are allowed.
+	isHandledByCheck := t.Token.Subject == "" && issuer.RefuseMissing != nil
+	if added.has(missedUser) && !isHandledByCheck {
 		log.Warn(`a token lacks the claim that names its user, so suspensions and "log out everywhere" by that `+
 			"name do not end such tokens; set the issuer's subject-claim (in Go, TrustedIssuer.SubjectClaim or "+
 			"guard.Config.UserClaim) to the claim that names the user, or add the claim to the tokens",
@@ -72,9 +74,12 @@ func (v *Verifier) logGuardHints(t *Verified, added facts) {
 	logMisprint("sid", rescind.ScopeSID)
 }
 
-// hasColonInUser reports whether the subject of a looks prefixed even without its prefix, as "acme:2" does. A
-// revocation of user 2 of acme refuses that token too, because it has the same key as a revocation of "acme:2" that was
-// made before SubjectPrefixClaim was set.
+// hasColonInUser reports whether the issuer has a SubjectPrefixClaim, and the user's own ID in the token a contains a
+// colon, as "acme:2" does.
+//
+// Such an ID is ambiguous. A check also looks a user up without the prefix, to find revocations from before
+// SubjectPrefixClaim was set. So the revocation of user 2 of the tenant acme also refuses the user whose ID is
+// "acme:2".
 func (a *signedToken) hasColonInUser() bool {
 	if a.issuer.SubjectPrefixClaim == "" {
 		return false
@@ -99,7 +104,8 @@ func (a *signedToken) isOfLongSession() bool {
 	return !isOwn && a.claims.issued > a.claims.authTime.Add(a.verifier.clusterLifetime())
 }
 
-// hasUserBesideSub reports whether sub is the subject of a, although a usual claim for a user's ID has another value.
+// hasUserBesideSub reports whether the verifier takes the token's user from sub, although a claim such as user_id has
+// another value. Such a sub may be a constant that all users share.
 func (a *signedToken) hasUserBesideSub() bool {
 	text := func(claim string) string { return string(bytes.Trim(a.Claim(claim), `"`)) }
 	sub := text("sub")
@@ -116,7 +122,8 @@ func (v *Verifier) hintAtWrongKey() {
 	}
 }
 
-// reportNeeds reports the refusal of a token that needs a claim or a setting.
+// reportNeeds reports a token that was refused because it lacks a claim, or because its issuer lacks a setting. It
+// passes the refusal to Review.Refusal, and logs each distinct message once for each issuer.
 func (v *Verifier) reportNeeds(a *signedToken, refusal *Error) {
 	if v.config.Review.takesRefusals() {
 		v.config.Review.Refusal(refusal)

@@ -1,6 +1,7 @@
 package token
 
-// This file finds the revocations by name that are known to end nothing. advice_warnings.go has the doubtful ones.
+// A revocation by name has an issuer, a scope and an ID, but no token, so a typing mistake can make it end nothing.
+// This file returns an error where that is evident. advice_warnings.go warns where it is only possible.
 
 import (
 	"cmp"
@@ -22,7 +23,8 @@ func (rep Reporter) CheckTarget(r rescind.Revocation) error {
 			"so nothing was stored; pass it as token instead", r.Scope)}
 	case len(trust.issuers) == 0, trust.publishes(r.Issuer):
 		return nil
-	case t == nil && r.Withdraw && !trust.seemsMisspelt(r.Issuer): // An operator first removes a leaked issuer.
+	case t == nil && r.Withdraw && !trust.seemsMisspelt(r.Issuer):
+		// After a leak, an operator may remove the issuer from the settings first, and withdraw it afterwards.
 		return nil
 	case t == nil:
 		return &rescind.InvalidError{Field: "iss", Problem: fmt.Sprintf("is not trusted at this node, so nothing was "+
@@ -38,7 +40,8 @@ func (rep Reporter) CheckTarget(r rescind.Revocation) error {
 	return nil
 }
 
-// seemsMisspelt reports whether name differs from a trusted issuer's only in letter case, or in what follows its end.
+// seemsMisspelt reports whether name differs from a trusted issuer's name only in letter case, or in trailing slashes,
+// spaces or line breaks.
 func (t *trust) seemsMisspelt(name string) bool {
 	return differingBytes(strings.ToLower(name), strings.ToLower(t.closest(name))) == 0
 }
@@ -83,8 +86,10 @@ func (rep Reporter) Misprint(key rescind.Key) string {
 		return ""
 	}
 
-	// Real IDs can look like a pointer. An application makes all session IDs in one way, so any other session speaks
-	// against such an ID. A user's name can be any text, so only users of another form do, such as numbers.
+	// A real ID, such as 0x1a2b3c4d5e, can look like a printed pointer. So such an ID counts as a misprint only if the
+	// accepted tokens have had IDs of another form. For a session, any other ID is enough, because an application makes
+	// all session IDs in one way. A user's name can be any text, so the users must all have had a fixed form, such as
+	// numbers.
 	isOddSession := key.Scope == rescind.ScopeSID && known.has(hadClaim(rescind.ScopeSID))
 	isOddUser := key.Scope == rescind.ScopeSub && t != nil && t.hasOnlyOtherForms(known, key.ID)
 	if misprint.MayBePointer(key.ID) && !isOddSession && !isOddUser {
@@ -93,45 +98,54 @@ func (rep Reporter) Misprint(key rescind.Key) string {
 	return kind.String()
 }
 
-// usersLackSubjects reports whether t has issued tokens to users, and a revocation of a user would miss them all.
+// usersLackSubjects reports whether the issuer t has issued tokens to users, and a revocation of a user would miss them
+// all. Tokens of machines need no user, so they are no reason for an error.
 func (v *Verifier) usersLackSubjects(t *trusted) bool {
 	known, guard := t.seen.facts.load(), v.config.Guard
 	hasSubjects := known.has(hadClaim(rescind.ScopeSub))
 	if guard == nil {
-		// A server meets the tokens of many programs, so only accepted ones count. Its own issuer names every user.
-		return known.has(userHadNoSubject) && !hasSubjects && t.Keys == nil
+		// A server gets the tokens of many programs, so it relies only on accepted tokens.
+		isOwnIssuer := t.Keys != nil // An issuer in this process names the user in every user's token.
+		return known.has(userHadNoSubject) && !hasSubjects && !isOwnIssuer
 	}
 
 	switch {
-	case !known.has(anyUser), t.SubjectClaim == "sub": // That setting says that users have sub.
+	case !known.has(anyUser), t.SubjectClaim == "sub": // With that setting, a token without sub is a machine's.
 		return false
-	case !known.has(userHadSubject): // A machine's subject does not count.
+	case !known.has(userHadSubject): // No user's token has had a subject, although a machine's may have.
 		return true
-	case guard.UserClaim != "": // The application has typed this claim, and may have misspelt it.
+	case guard.UserClaim != "": // The application has named the claim, and may have misspelt it.
 		return known.lacksUsers()
 	}
-	return known.lacksUsers() && !hasSubjects // A preset only guesses the claim, so sub is enough.
+
+	// Without UserClaim, the SubjectClaim may be a preset's guess, so tokens with only sub are no error.
+	return known.lacksUsers() && !hasSubjects
 }
 
 // usersLackSessions reports whether t has issued tokens to users, and a revocation of a session would miss them all.
 func (v *Verifier) usersLackSessions(t *trusted) bool {
 	known := t.seen.facts.load()
-	if known.has(hadClaim(rescind.ScopeSID)) || t.SessionClaim == "sid" { // That setting says that users have sid.
+	isSIDPromised := t.SessionClaim == "sid" // This explicit setting says that users' tokens have sid.
+	if known.has(hadClaim(rescind.ScopeSID)) || isSIDPromised {
 		return false
 	}
 	if v.config.Guard != nil {
-		return known.has(hadClaim(rescind.ScopeIss) | anyUser)
+		hasAcceptedAccessToken := known.has(hadClaim(rescind.ScopeIss))
+		return hasAcceptedAccessToken && known.has(anyUser)
 	}
 
-	// A provider may give a service account a sub of its own, which IsOfMachine takes for a user. A server that has
-	// seen only such tokens must still take a logout, so it needs to have seen a token without a client.
-	return known.has(hadNoClient) && !known.has(refreshHadSession) && t.Keys == nil
+	// A provider may give a service account its own sub, and IsOfMachine then takes that account for a user. A server
+	// that has seen only such tokens must still take the logout of a session. Those tokens name a client, so the server
+	// concludes that users lack sessions only from a token without a client.
+	isOwnIssuer := t.Keys != nil
+	return known.has(hadNoClient) && !known.has(refreshHadSession) && !isOwnIssuer
 }
 
 func errNoMatch(cause string) error {
 	return &rescind.InvalidError{Field: "id", Problem: "is stored, but matches no token, because " + cause}
 }
 
+// errNoSuchClaim says that tokens lack claim. cure completes the advice "set the issuer's ...".
 func errNoSuchClaim(claim, cure string) error {
 	return errNoMatch(fmt.Sprintf("no access token that this node has seen has the claim %s; add it to the tokens, or "+
 		"set the issuer's %s", claim, cure))

@@ -24,13 +24,14 @@ func (r *Review) takesRefusals() bool { return r != nil && r.Refusal != nil }
 
 func (v *Verifier) reviewToken(a *signedToken) {
 	review := v.config.Review
-	if review != nil && review.Token != nil && a.expires() && (a.isAccessToken() || a.Type == TypeRefresh) {
+	if review != nil && review.Token != nil && a.meetsExpRule() && (a.isAccessToken() || a.Type == TypeRefresh) {
 		review.Token((*Inspected)(&a.Verified))
 	}
 }
 
-// isDueToToken reports whether err refuses a token for its header or claims, and not for what a list or the node knows.
-// It is false for a token that needs a claim or a setting, because reportNeeds has reported that refusal.
+// isDueToToken reports whether err refuses a token because of its header or claims. It is false if the revocation list
+// or a status list refuses the token, or if the node cannot decide. The last case includes a token that needs a claim
+// or a setting, which reportNeeds has already reported.
 func isDueToToken(err error) bool {
 	refusal, ok := errors.AsType[*Error](err)
 	return ok && refusal.Check != "revocation" && refusal.Check != "status" && !isUndecided(err)
@@ -44,9 +45,12 @@ func (v *Verifier) reviewRefusal(err error, r *verifyOptions) {
 	}
 }
 
-// learnUnread is learn for an error of authenticate. That function refuses many tokens before it checks their
-// signature, so learnUnread checks it before it reports the refusal.
-func (v *Verifier) learnUnread(raw string, r *verifyOptions, err error) {
+// learnUnauthenticated is learn for a token that authenticate has refused with err.
+//
+// authenticate refuses many tokens before it looks at their signature, for example for an unknown iss. Review must get
+// no forged token, so learnUnauthenticated checks the signature against each trusted issuer's keys, and reports the
+// refusal only if one matches.
+func (v *Verifier) learnUnauthenticated(raw string, r *verifyOptions, err error) {
 	if errors.Is(err, ErrSignature) || errors.Is(err, ErrUnknownKey) {
 		v.hintAtWrongKey()
 		return
@@ -55,22 +59,36 @@ func (v *Verifier) learnUnread(raw string, r *verifyOptions, err error) {
 		return
 	}
 
-	c, malformed := jws.Split(raw, 4*v.config.MaxTokenBytes)
-	if malformed != nil {
+	// The limit is higher than a check's, so that a genuine token that is too large gets reported too.
+	parts, splitErr := jws.Split(raw, 4*v.config.MaxTokenBytes)
+	if splitErr != nil {
 		return
 	}
+
+	// If iss is unknown, report that in place of any complaint about the other claims. The settings of the intended
+	// issuer may allow those claims as they are.
 	trust := v.trust.Load()
-	cl, unreadable := jws.ReadClaims(c.Payload, v.config.MaxDepth)
-	if unreadable == nil && trust.names.find(cl.Iss) == nil {
-		_, err = trust.issuerOf(&jws.Claims{Iss: cl.Iss}) // The right issuer's settings may allow the claims as they are.
+	claims, claimsErr := jws.ReadClaims(parts.Payload, v.config.MaxDepth)
+	if claimsErr == nil && trust.names.find(claims.Iss) == nil {
+		_, err = trust.issuerOf(&jws.Claims{Iss: claims.Iss})
 	}
-	name := strict.ClaimText(strict.FindClaim(c.Header, "alg"))
+
+	algName := strict.ClaimText(strict.FindClaim(parts.Header, "alg"))
 	for _, t := range trust.issuers {
-		if set, alg := t.keys(), jwks.Algorithms[name]; set != nil && alg != nil {
-			keys, _ := set.Find(strict.ClaimText(strict.FindClaim(c.Header, "kid")), name, alg)
-			if c.Signer(alg, keys) != nil {
-				v.reviewRefusal(err, r)
-			}
+		if t.hasSigned(parts, algName) {
+			v.reviewRefusal(err, r)
 		}
 	}
+}
+
+// hasSigned reports whether a key of t verifies the token's signature, whichever algorithms the settings allow.
+func (t *trusted) hasSigned(parts jws.Compact, algName string) bool {
+	set, alg := t.keys(), jwks.Algorithms[algName]
+	if set == nil || alg == nil {
+		return false
+	}
+
+	keyID := strict.ClaimText(strict.FindClaim(parts.Header, "kid"))
+	keys, _ := set.Find(keyID, algName, alg)
+	return parts.Signer(alg, keys) != nil
 }

@@ -1,7 +1,11 @@
 package token
 
-// This file remembers single users, which decides how far two kinds of logout must reach: a provider's logout of a
-// session, and the logout of a user by name.
+// This file remembers two things about individual users:
+//
+//   - That a user's access token had no session. A provider's logout of one of that user's sessions would miss such a
+//     token.
+//   - The user's "link": which sub the user's tokens have beside the issuer's SubjectClaim. Refresh tokens often have
+//     only sub, so the logout of a user by name needs the link to end them.
 
 import (
 	"hash/maphash"
@@ -18,7 +22,8 @@ type recentUsers struct {
 	links       [4096]linkSlot
 }
 
-// hashUser returns the key of a user in recentUsers. It is even, so that linkSlot.mark has a bit to spare.
+// hashUser returns the key of a user in recentUsers. The key is even, so that linkSlot.mark can use the lowest bit as a
+// flag.
 func (s *seen) hashUser(user string) uint64 { return maphash.String(s.seed, user) << 1 }
 
 func (r *recentUsers) sessionlessSlot(hash uint64) *atomic.Uint64 {
@@ -29,9 +34,9 @@ func (r *recentUsers) linkSlot(hash uint64) *linkSlot {
 	return &r.links[(hash>>1)%uint64(len(r.links))]
 }
 
-// rememberIfSessionless remembers the subject of the access token a, if a has no session. Such a token may be a
-// machine's. But if a logout token later names a session of the same subject, the provider ends sessions that some of
-// its access tokens do not name.
+// rememberIfSessionless remembers the subject of the access token a, if a has no session. That alone is no problem,
+// because the token may be a machine's. But if a logout token later names a session of the same subject, the subject is
+// a user, and the provider leaves the session out of some access tokens. The fact loggedOutWithoutSession records that.
 func (a *signedToken) rememberIfSessionless() {
 	if a.Token.Session != "" || a.Token.Subject == "" {
 		return
@@ -49,19 +54,22 @@ func (a *signedToken) hadSessionlessToken() bool {
 	return a.verifier.recent.sessionlessSlot(hash).Load() == hash
 }
 
-// userLink describes how a user's latest token has related the issuer's SubjectClaim to sub.
+// userLink says how a user's latest token has named that user, if the issuer has a SubjectClaim. The zero value means
+// that the token had the SubjectClaim, and no sub that differs from it.
 type userLink struct {
 	sub     string // sub is "" unless the token has both claims, and they differ.
 	onlySub bool   // The token lacks the SubjectClaim.
 }
 
-// linkSlot holds a userLink in two parts, so that a link without a sub needs no allocation.
+// linkSlot stores links in two ways, so that the usual link needs no allocation. A link with a sub is in other, and any
+// other link is encoded in mark. The two fields may describe different users. If both describe the same user, other
+// prevails.
 type linkSlot struct {
 	mark  atomic.Uint64 // the user's hash, plus 1 if the link has onlySub
 	other atomic.Pointer[otherSub]
 }
 
-// otherSub is the sub of a user whom the SubjectClaim names differently.
+// otherSub is a link whose sub differs from the value of the SubjectClaim, which is user. owner identifies the issuer.
 type otherSub struct {
 	owner     *seen
 	user, sub string
@@ -73,6 +81,7 @@ func (r *recentUsers) link(t *trusted, user string) (link userLink, found bool) 
 	return r.linkSlot(hash).load(t.seen, user, hash)
 }
 
+// load returns the link of a user, if the slot holds it. hash is owner.hashUser(user).
 func (s *linkSlot) load(owner *seen, user string, hash uint64) (link userLink, found bool) {
 	if other := s.other.Load(); other != nil && other.owner == owner && other.user == user {
 		return userLink{sub: other.sub}, true
@@ -108,17 +117,20 @@ func (a *signedToken) learnLink() facts {
 	default:
 		slot.mark.Store(hash)
 	}
-	if old.sub != "" {
+	if old.sub != "" { // The user's earlier link in other would hide the new mark.
 		slot.other.Store(nil)
 	}
 
+	// The two claims agree if this token has both, or if one token has had the value in sub and another in the
+	// SubjectClaim.
 	hasBothClaims := !link.onlySub && a.claims.sub != ""
 	hadTheOtherClaim := hasOld && old.onlySub != link.onlySub
 	return subIsUser.when(hasBothClaims || hadTheOtherClaim)
 }
 
-// learnLinkIfItWidens is learnLink for an access token that a check may refuse. A link from the user to another sub
-// adds a revocation to that user's logout. It must not replace an earlier link that adds one too.
+// learnLinkIfItWidens is learnLink for an access token that a check may refuse. Such a token may make a logout end more
+// tokens, but never fewer. So it records only a link with a sub, which adds a revocation to the user's logout. It does
+// not replace another link with a sub of the same issuer, because that link's revocation would be lost.
 func (a *signedToken) learnLinkIfItWidens() facts {
 	hasOtherSub := a.names != nil && a.names.replaced.Subject != ""
 	if !hasOtherSub || !a.forAudience(nil) {
@@ -144,16 +156,19 @@ func (pl Planner) UserCompanions(subject rescind.Key) (before []rescind.Revocati
 	}
 
 	known := t.seen.facts.load()
-	hasTwoNames := known.has(namedUser | refreshLackedUserClaim)
-	namesAgree := known.has(subIsUser) && !known.has(subIsNotUser)
-	complete = !hasTwoNames || namesAgree
+
+	// If refresh tokens lack the claim that access tokens have, the revocation reaches them only through their sub.
+	refreshLacksClaim := known.has(namedUser | refreshLackedUserClaim)
+	subAlwaysAgrees := known.has(subIsUser) && !known.has(subIsNotUser)
+	complete = !refreshLacksClaim || subAlwaysAgrees
 
 	switch link, _ := pl.v.recent.link(t, subject.ID); {
 	case link.sub != "" && len(link.sub) <= rescind.MaxIDLen:
+		// Tokens that lack the SubjectClaim are looked up by their sub under the issuer name standIn.
 		r, _ := pl.v.Complete(rescind.Revocation{Key: subject})
 		r.Issuer, r.ID = t.issuerNames[0].standIn, link.sub
 		before, complete = []rescind.Revocation{r}, true
-	case link.onlySub && !known.has(subIsNotUser):
+	case link.onlySub && !known.has(subIsNotUser): // The given subject is itself a token's sub.
 		complete = true
 	}
 	return before, complete && !known.has(refreshHadNoSubject)

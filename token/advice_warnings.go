@@ -28,10 +28,12 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 			"no token. Name the issuer of the access tokens.", issuer)}
 	}
 
-	switch known := t.seen.facts.load(); {
-	case !known.has(hadClaim(rescind.ScopeIss)) && scope == rescind.ScopeSub && t.Keys == nil:
+	known := t.seen.facts.load()
+	hasAcceptedAccessToken := known.has(hadClaim(rescind.ScopeIss))
+	switch {
+	case !hasAcceptedAccessToken && scope == rescind.ScopeSub && t.Keys == nil:
 		return []string{problem.NoTokenSeen}
-	case !known.has(hadClaim(rescind.ScopeIss)):
+	case !hasAcceptedAccessToken:
 		return nil
 	case !known.has(hadClaim(scope)):
 		return []string{fmt.Sprintf("No access token of %q that this node has seen has %s, so the revocation may "+
@@ -50,6 +52,14 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 	case scope == rescind.ScopeSub && known.has(namedUser|refreshLackedUserClaim):
 		return []string{fmt.Sprintf("Refresh tokens of %q lack %s (subject-claim). The revocation ends them only if it "+
 			"was made with a token that has the same sub. Add the claim to refresh tokens.", issuer, t.SubjectClaim)}
+	}
+	return v.cutoffWarnings(t, issuer, known)
+}
+
+// cutoffWarnings is the part of Warnings for a revocation of a subject or an issuer, which ends the tokens that were
+// issued up to a cutoff. It warns if a missing iat or the issuer's clock puts tokens on the wrong side of that cutoff.
+func (v *Verifier) cutoffWarnings(t *trusted, issuer string, known facts) []string {
+	switch {
 	case !known.has(hadIssuedAt):
 		return []string{fmt.Sprintf("No access token of %q that this node has seen has iat, so new logins are "+
 			"refused too until the revocation expires. Have the issuer add iat, or set issued-at-claim or "+
@@ -136,64 +146,4 @@ func differingBytes(a, b string) int {
 		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
 	return len(a) + len(b)
-}
-
-// userForms lists the ways in which applications name their users. An operator who knows a user by another kind of name
-// than the tokens have, such as alice for user 7, revokes nothing.
-var userForms = []struct {
-	fact facts
-	name string
-}{
-	{fact: numericUser, name: "a number"},
-	{fact: uuidUser, name: "a UUID"},
-	{fact: emailUser, name: "an email address"},
-	{fact: otherUser, name: "a name or other text"},
-}
-
-const anyUserForm = numericUser | uuidUser | emailUser | otherUser
-
-// formOf classifies a subject of t. It does not allocate.
-func (t *trusted) formOf(subject string) facts {
-	switch user := t.withoutPrefix(subject); {
-	case !strings.ContainsFunc(user, func(r rune) bool { return r < '0' || r > '9' }):
-		return numericUser
-	case len(user) == 36 && strings.Count(user, "-") == 4 && strings.TrimLeft(user, "-0123456789abcdefABCDEF") == "":
-		return uuidUser
-	case strings.Contains(user, "@"):
-		return emailUser
-	}
-	return otherUser
-}
-
-// describeForms names the forms of users among the facts f.
-func describeForms(f facts) string {
-	var parts []string
-	for _, form := range userForms {
-		if f.has(form.fact) {
-			parts = append(parts, form.name)
-		}
-	}
-	return strings.Join(parts, " or ")
-}
-
-// userForms returns the form of each subject under which a, an access or refresh token, is looked up.
-func (a *signedToken) userForms() (forms facts) {
-	if a.Token.Subject != "" {
-		forms = a.issuer.formOf(a.Token.Subject)
-	}
-	if a.names == nil {
-		return forms
-	}
-
-	for i := range a.names.ids {
-		if subject := a.names.ids[i].Subject; subject != "" && subject != a.Token.Subject {
-			forms |= a.issuer.formOf(subject)
-		}
-	}
-	return forms
-}
-
-// hasOnlyOtherForms reports whether the tokens of t have had subjects, and none had the form of this one.
-func (t *trusted) hasOnlyOtherForms(known facts, subject string) bool {
-	return known&anyUserForm != 0 && !known.has(t.formOf(subject))
 }

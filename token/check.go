@@ -53,7 +53,7 @@ func (v *Verifier) authenticateAndCache(raw string, opts *verifyOptions) (*signe
 	v.settleNames()
 	signed, err := v.authenticate(raw)
 	if err != nil {
-		v.learnUnread(raw, opts, err)
+		v.learnUnauthenticated(raw, opts, err)
 		return nil, err
 	}
 

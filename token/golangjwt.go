@@ -36,26 +36,37 @@ func (v *Verifier) ParseWithClaims(raw string, claims jwt.Claims) (*jwt.Token, e
 	if err != nil {
 		return nil, withJWTError(err)
 	}
-	var dst any = claims
-	if m, ok := claims.(jwt.MapClaims); ok {
-		if m == nil {
-			return nil, errors.New("token: ParseWithClaims into a nil jwt.MapClaims; make one")
-		}
-		dst = &m
-	} else if reflect.ValueOf(claims).Kind() != reflect.Pointer {
-		return nil, fmt.Errorf("token: ParseWithClaims into %T; pass a pointer", claims)
+
+	dst, err := decodingTarget(claims)
+	if err != nil {
+		return nil, err
 	}
 	options := json.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false),
 		json.MatchCaseInsensitiveNames(verified.issuer.LenientClaims))
 	if err := verified.decode(dst, options); err != nil {
 		return nil, withJWTError(err)
 	}
+
 	if c, ok := claims.(jwt.ClaimsValidator); ok {
 		if err := c.Validate(); err != nil {
 			return nil, fmt.Errorf("token: %w: %w", jwt.ErrTokenInvalidClaims, err)
 		}
 	}
 	return verified.jwtToken(raw, claims), nil
+}
+
+// decodingTarget returns a pointer through which a JSON decoder fills claims.
+func decodingTarget(claims jwt.Claims) (any, error) {
+	if m, ok := claims.(jwt.MapClaims); ok {
+		if m == nil {
+			return nil, errors.New("token: ParseWithClaims into a nil jwt.MapClaims; make one")
+		}
+		return &m, nil
+	}
+	if reflect.ValueOf(claims).Kind() != reflect.Pointer {
+		return nil, fmt.Errorf("token: ParseWithClaims into %T; pass a pointer", claims)
+	}
+	return claims, nil
 }
 
 // VerifyForParser is Verify for a guard that passes the token on to golang-jwt, whose options may be more lenient. If
@@ -67,26 +78,28 @@ func (v *Verifier) VerifyForParser(raw string) (*Inspected, error) {
 	if err == nil {
 		return (*Inspected)(verified), nil
 	}
-	if a == nil {
+	if a == nil { // The token's form or signature is bad.
 		return nil, err
 	}
 
+	// A check stops at exp or nbf before it asks the list, so an expired token may be logged out too.
 	refusal := err
 	if isUntimely(err) {
 		refusal = v.refusalAtAnyTime(a)
 	}
-	isOfAdmit := refusal == a.refusal
-	if refusal != nil && !isOfAdmit && !isUntimely(refusal) {
+	isFromAdmit := refusal == a.refusal // A check returns a.refusal only if the list does not refuse the token.
+	if refusal != nil && !isFromAdmit && !isUntimely(refusal) {
 		return nil, refusal
 	}
 
+	// Fill the token in as for an inspection, so that Observe does not learn from it as from an accepted token.
 	*verified = a.Verified
 	v.fillIn(verified, a, &verifyOptions{purpose: forInspection}, v.config.Now())
 	return (*Inspected)(verified), err
 }
 
-// verifyAndKeep is Verify with the result in verified. It returns the token if its signature is good, even with an
-// error, so that the caller can judge the token again without a second check of that signature.
+// verifyAndKeep is Verify, but stores the claims in verified. If the signature is good, it returns the signed token
+// even with an error, so that the caller can repeat the check with other options without verifying the signature again.
 func (v *Verifier) verifyAndKeep(verified *Verified, raw string) (a *signedToken, err error) {
 	r := &verifyOptions{purpose: forRequest}
 	if a = v.cache.Get().get(raw); a == nil {
@@ -100,13 +113,14 @@ func (v *Verifier) verifyAndKeep(verified *Verified, raw string) (a *signedToken
 	return a, err
 }
 
-// isUntimely reports whether exp or nbf has caused err. After a forced refresh, the list refuses a token as expired,
-// and no leeway excuses that.
+// isUntimely reports whether exp or nbf has caused err. errRefreshForced matches ErrExpired too, but it comes from the
+// revocation list, so no leeway may excuse it.
 func isUntimely(err error) bool {
 	return err != errRefreshForced && (errors.Is(err, ErrExpired) || errors.Is(err, ErrNotYetValid))
 }
 
-// refusalAtAnyTime returns what refuses an access token apart from its exp and nbf, or nil.
+// refusalAtAnyTime repeats the check of an access token, but ignores exp and nbf. If the issuer has a RefreshWindow,
+// the application may renew the expired token, so the token must pass the check of a refresh too.
 func (v *Verifier) refusalAtAnyTime(a *signedToken) error {
 	anyTime := Inspection{AllowExpired: true, Early: rescind.MaxLifetimeLimit}
 	_, err := v.accept(new(Verified), a, &verifyOptions{purpose: forRequest, relaxed: anyTime})
@@ -116,7 +130,8 @@ func (v *Verifier) refusalAtAnyTime(a *signedToken) error {
 	return err
 }
 
-// wholeSeconds decodes the usual jwt.NumericDate without its UnmarshalJSON, which starts a JSON decoder for each date.
+// wholeSeconds is a decoding option that parses a jwt.NumericDate directly if it is a whole number, as it usually is.
+// That is faster than the type's UnmarshalJSON, which starts a JSON decoder for each date.
 var wholeSeconds = json.WithUnmarshalers(json.UnmarshalFunc(func(value []byte, date *jwt.NumericDate) error {
 	seconds, err := strconv.ParseUint(string(value), 10, 53) // UnmarshalJSON rounds larger numbers.
 	if err != nil {

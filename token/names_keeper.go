@@ -82,7 +82,7 @@ func (v *Verifier) noteIfProvesSettings(signed *signedToken) {
 	if v.names.HasToken() {
 		return
 	}
-	if signed.expires() && (signed.isAccessToken() || signed.Type == TypeRefresh) && signed.provesSettings() {
+	if signed.meetsExpRule() && (signed.isAccessToken() || signed.Type == TypeRefresh) && signed.provesSettings() {
 		v.names.NoteToken()
 	}
 }

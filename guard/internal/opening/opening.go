@@ -28,7 +28,8 @@ type Application struct {
 	Logger   *slog.Logger
 }
 
-// Split returns what the node needs of cfg, and what guard.Open needs.
+// Split divides cfg into the part that configures the node, and the Config for guard.Open. That Config has no DB,
+// because the node owns the store, and its CacheSize is overridden by the environment.
 func Split(cfg guard.Config) (Application, guard.Config) {
 	app := Application{
 		DB:       cfg.DB,
@@ -42,8 +43,8 @@ func Split(cfg guard.Config) (Application, guard.Config) {
 	return app, cfg
 }
 
-// cacheSize returns the value of the setting's variable, or else that of cfg. The start of the node reports an invalid
-// variable, together with the other problems of the environment.
+// cacheSize returns RESCIND_TOKENS_CACHE_SIZE if that is set, and otherwise cfg.CacheSize. It does not report an
+// invalid value, because the start of the node does, together with the other problems of the environment.
 func cacheSize(cfg guard.Config) int {
 	setting := settingtext.CacheTokens
 	setting.Default = cfg.CacheSize
@@ -63,8 +64,8 @@ func (a Application) Warn(warnings ...string) {
 	}
 }
 
-// DefaultCapacity returns the limit of the list if revocations.max is not set. The list then leaves most memory to the
-// application.
+// DefaultCapacity returns the maximum number of records if revocations.max is not set. Under a memory limit, the number
+// is low enough to leave most of the memory to the application.
 func DefaultCapacity() int {
 	return admission.ProcessMemoryLimit().Records(settingtext.MaxRevocations.Default)
 }

@@ -9,10 +9,12 @@ import (
 	"rescind/internal/wiring/settingtext"
 )
 
-// Reading takes the settings out of the environment, one at a time. It is for the packages that read only a few.
+// Reading parses RESCIND_* variables one at a time, for the packages that support only a few settings. To take a
+// variable is to read it and mark it as used. Err then lists the invalid values, and Warnings lists the variables that
+// nobody has taken.
 type Reading struct {
-	unread   map[string]string // The map has the values by the variables' names. It has no blank values.
-	ignored  []string          // These are warnings about variables that cannot be read, or that are empty.
+	unread   map[string]string // unread maps each variable that is not taken yet to its value, which is never blank.
+	ignored  []string          // ignored has warnings about variables that cannot be read, or that are empty.
 	problems []settingtext.Problem
 }
 
@@ -34,7 +36,7 @@ func NewReading(environ []string) *Reading {
 // Has reports whether the setting key is set, and has not been taken.
 func (r *Reading) Has(key string) bool { return r.unread[settingtext.Variable(key)] != "" }
 
-// Refuse notes a problem with the setting key.
+// Refuse records that the setting key is invalid. want tells the user what to do instead.
 func (r *Reading) Refuse(key, want string) {
 	r.problems = append(r.problems, settingtext.Problem{Key: key, Source: "environment", Want: want})
 }
@@ -79,7 +81,7 @@ func Take[T any](r *Reading, setting settingtext.Shared[T]) (value T) {
 	return value
 }
 
-// TakeKey returns the key in settingtext.KeyVariable, or nil.
+// TakeKey returns the cluster key in settingtext.KeyVariable, or nil. hasKeyFile says that a key file is set too.
 func (r *Reading) TakeKey(hasKeyFile bool) []byte {
 	text := r.TakeText(settingtext.KeyVariable)
 	if text == "" {
