@@ -16,7 +16,7 @@ import (
 
 	"rescind/internal/network/admission"
 	"rescind/internal/network/netpolicy"
-	"rescind/internal/network/udp"
+	"rescind/internal/network/rawsocket"
 )
 
 const (
@@ -80,7 +80,7 @@ type transport struct {
 
 	tcp     *net.TCPListener
 	udp     *net.UDPConn
-	writer  *udp.Writer
+	writer  *rawsocket.Writer
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	inbound *admission.Limiter // limits the number of incoming connections
@@ -133,7 +133,7 @@ func (t *transport) listen(bind netip.AddrPort) error {
 		return errors.Join(err, tcp.Close())
 	}
 	_ = t.udp.SetReadBuffer(socketBuffer) // A smaller buffer is acceptable, because lost datagrams are repaired.
-	t.writer = udp.NewWriter(t.udp)
+	t.writer = rawsocket.NewWriter(t.udp)
 	return nil
 }
 
@@ -147,7 +147,7 @@ func (t *transport) port() uint16 { return t.tcp.Addr().(*net.TCPAddr).AddrPort(
 
 // readPackets reads and dispatches datagrams until the socket is closed.
 func (t *transport) readPackets() {
-	buf, reader := make([]byte, maxPacket), udp.NewReader(t.udp)
+	buf, reader := make([]byte, maxPacket), rawsocket.NewReader(t.udp)
 	for {
 		n, from, err := reader.Read(buf)
 		switch {

@@ -1,6 +1,6 @@
 //go:build amd64 || arm64
 
-package udp
+package rawsocket
 
 import (
 	"encoding/binary"
@@ -29,7 +29,7 @@ type Reader struct {
 }
 
 // NewReader returns a Reader for conn.
-func NewReader(conn *net.UDPConn) *Reader {
+func NewReader(conn syscall.Conn) *Reader {
 	r := new(Reader)
 	r.conn, _ = conn.SyscallConn() // It fails only if conn is nil.
 	r.tryRead = r.receive
@@ -119,16 +119,22 @@ func (w *Writer) WriteAll(msg []byte, to []netip.AddrPort, failed func(netip.Add
 
 // tryWrite sends one datagram over IPv4, and reports whether that worked. Like Reader.Read, it uses a raw system call,
 // because a replica wakes up only to read a logout and to acknowledge it.
-func (w *Writer) tryWrite(msg []byte, to netip.AddrPort) (sent bool) {
+func (w *Writer) tryWrite(msg []byte, to netip.AddrPort) bool {
 	addr := syscall.RawSockaddrInet4{Family: syscall.AF_INET, Addr: to.Addr().As4()}
 	addr.Port = binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, to.Port()))
-	err := w.raw.Control(func(fd uintptr) {
-		_, _, errno := syscall.RawSyscall6(syscall.SYS_SENDTO, fd,
-			uintptr(unsafe.Pointer(unsafe.SliceData(msg))), uintptr(len(msg)), syscall.MSG_DONTWAIT,
-			uintptr(unsafe.Pointer(&addr)), syscall.SizeofSockaddrInet4)
-		sent = errno == 0
+	return trySend(w.raw, msg, unsafe.Pointer(&addr), syscall.SizeofSockaddrInet4) == len(msg)
+}
+
+// trySend returns how many bytes of msg the socket has taken at once, or -1 after an error. For a connected socket, the
+// address to is nil.
+func trySend(conn syscall.RawConn, msg []byte, to unsafe.Pointer, toSize uintptr) int {
+	sent := -1
+	_ = conn.Control(func(fd uintptr) { // It fails only if the socket is closed.
+		n, _, _ := syscall.RawSyscall6(syscall.SYS_SENDTO, fd,
+			uintptr(unsafe.Pointer(unsafe.SliceData(msg))), uintptr(len(msg)), syscall.MSG_DONTWAIT, uintptr(to), toSize)
+		sent = int(n)
 	})
-	return err == nil && sent
+	return sent
 }
 
 func (w *Writer) writeSpareLocked(batch []ipv4.Message) (sent int, err error) {
