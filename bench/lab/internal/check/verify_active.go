@@ -34,7 +34,7 @@ func (c ActiveCurve) Run(ctx context.Context, r *report.Result) error {
 	if c.Tokens < 1 {
 		return nil
 	}
-	sizes := slices.DeleteFunc([]int{1000, 20_000, 200_000}, func(n int) bool { return n >= c.Tokens })
+	sizes := slices.DeleteFunc([]int{1000, 20_000}, func(n int) bool { return n >= c.Tokens })
 	sizes = append(sizes, c.Tokens)
 	signer, err := fixture.NewSigner("ES256")
 	if err != nil {
