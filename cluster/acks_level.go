@@ -13,21 +13,22 @@ import (
 
 // ackLevel is the ack level of one write.
 type ackLevel struct {
-	ack      rescind.Ack // This is never rescind.AckDefault.
-	isNamed  bool        // The call or the policy names the level. Otherwise it is Config.defaultAck.
-	isOfCall bool        // The call names the level.
+	ack           rescind.Ack // This is never rescind.AckDefault.
+	isNamed       bool        // The call or the policy names the level. Otherwise it is Config.defaultAck.
+	isNamedByCall bool        // The call names the level.
 }
 
 // levelOf returns the level of a write whose call has passed ack, under the present policy.
 func (w *writer) levelOf(ack rescind.Ack) ackLevel {
 	level := ackLevel{
-		ack:      w.replica.Ack(ack),
-		isNamed:  ack != rescind.AckDefault || w.isAckConfigured.Load(),
-		isOfCall: ack != rescind.AckDefault,
+		ack:           w.replica.Ack(ack),
+		isNamed:       ack != rescind.AckDefault || w.isAckConfigured.Load(),
+		isNamedByCall: ack != rescind.AckDefault,
 	}
 
-	// In an open cluster, a named rescind.AckMajority also waits for a first peer, and for half of the seeds. The default
-	// must work for a single node too, and with spare seeds. So a ready node counts only the disks that it knows.
+	// In an open cluster (disks without Config.Members), an explicit rescind.AckMajority also waits for a first peer,
+	// and for half of the seeds. The default must also work for a single node, and with more seeds than nodes. So at a
+	// ready node, the default becomes a number: the peers that make a majority of the disks that this node knows.
 	isDefaultMajority := !level.isNamed && level.ack == rescind.AckMajority
 	if w.store.WriteMode == store.ModeDisks && isDefaultMajority && w.state.isReady() {
 		level.ack = cmp.Or(rescind.Ack(store.MajorityOfDisks(w.state.members())), rescind.AckLocal)
@@ -53,6 +54,7 @@ func (w *ackWaiter) beginCount() {
 	w.beganObstructed = w.state.obstacle(w.level) != ""
 }
 
+// listMembers sets w.listed and w.missing from the present member list, and from the acknowledgements so far.
 func (w *ackWaiter) listMembers() {
 	w.missing = w.state.store.Agreement.Voters(w.level, w.state.ackMembers())
 	w.listed = len(w.missing)
@@ -65,7 +67,7 @@ func (w *ackWaiter) listMembers() {
 func (w *ackWaiter) countAck(a gossip.PeerAck) {
 	delete(w.missing, a.Origin)
 
-	// A named member that has never been reached is listed under a placeholder ID.
+	// A member of Config.Members that has never been reached is listed under a placeholder ID, so match the name too.
 	if !w.countsListedMembers && len(w.missing) > 0 && w.state.isNamed {
 		maps.DeleteFunc(w.missing, func(_ gossip.Origin, name string) bool { return name == a.Name })
 	}
@@ -105,7 +107,8 @@ func (w *ackWaiter) isOnListedMembers() bool {
 	if w.level == rescind.AckAll {
 		return len(w.missing) == 0
 	}
-	return w.listed-len(w.missing) >= (w.listed+1)/2
+	acknowledged := w.listed - len(w.missing)
+	return acknowledged >= (w.listed+1)/2 // Together with this node, that many are a majority.
 }
 
 // obstacle explains, for a receipt, why the node cannot yet confirm a write at this level. It is "" if it can.

@@ -19,9 +19,11 @@ import (
 // listCreator gives every list its creation record (recordfmt.Creation), and applies Config.EmptyUntil to that record.
 //
 // A new list may replace one that was lost, so it refuses the tokens from before its start time. listCreator guarantees
-// that a node with a new store is not ready before the record is stored and that time has come. Of two start times, the
-// earlier one wins. So nodes that start together need not agree on who creates the list, and a list that is written
-// back or met later gets its own start time back.
+// that a node with a new store is not ready before the record is stored and that time has come.
+//
+// When two creation records merge, the earlier start time wins. So nodes that start together need not agree on who
+// creates the list. And if a lost list reappears, because a node writes it back or a partition ends, its earlier start
+// time applies again.
 //
 // The stores of releases up to 0.13 have no such record. They get one without a start time, so that an upgrade logs
 // nobody out.
@@ -40,9 +42,9 @@ type listCreator struct {
 	isPending bool   // This node has neither found nor written the record.
 	createdAs uint64 // This is the sequence number under which this node has created a list, or 0.
 
-	isLastToWait  bool           // Only listCreator still keeps the node unready.
-	waitsUntil    time.Duration  // The wait for the start time ends by then, even if the wall clock stands still.
-	startInMemory rescind.Millis // This was the start time of the list in memory at the latest call of correct.
+	isOtherwiseReady bool           // Only listCreator still keeps the node unready.
+	waitsUntil       time.Duration  // The wait for the start time ends by then, even if the wall clock stands still.
+	startInMemory    rescind.Millis // This was the start time of the list in memory at the latest call of moveStartBack.
 
 	hasReportedLate bool // See reportLate.
 }
@@ -62,9 +64,10 @@ func (c *listCreator) create(core *gossip.Core) {
 		return
 	}
 
-	older := recordfmt.Creation{At: recordfmt.Always, Start: recordfmt.Always}
+	// A list from before creation records existed gets this one, which refuses no token.
+	withoutStart := recordfmt.Creation{At: recordfmt.Always, Start: recordfmt.Always}
 	switch {
-	case c.replica.Creation() != recordfmt.Creation{}:
+	case c.replica.Creation() != recordfmt.Creation{}: // The list already has the record.
 	case c.inMemory:
 		count := core.InMemory().Decisions()
 		if !core.Synced() || count.Provisional || count.AwaitsOlderList {
@@ -73,19 +76,20 @@ func (c *listCreator) create(core *gossip.Core) {
 		creation := recordfmt.Creation{At: rescind.MillisOf(c.cfg.Now()), Start: core.InMemory().ListStart()}
 		c.write(c.replica.CreationRecord(creation))
 	case !c.stored.IsNew:
-		c.write(c.replica.CreationRecord(older))
-	case !core.Synced() && !c.isLastToWait: // A peer may yet supply a list.
+		c.write(c.replica.CreationRecord(withoutStart))
+	case !core.Synced() && !c.isOtherwiseReady: // A peer may yet supply a list.
 		return
 	case c.hasServedBefore(core.Members(steady())):
-		c.write(c.replica.CreationRecord(older))
+		c.write(c.replica.CreationRecord(withoutStart))
 	default:
 		c.createNew()
 	}
 	c.isPending = false
 }
 
-// hasServedBefore reports whether a store without records has served a list. The marks of the nodes that are starting
-// beside this one do not show that.
+// hasServedBefore reports whether a shared log without records has nevertheless served a list. The evidence is a
+// progress marker from an earlier writer. A writer whose heartbeats this node has received is no evidence, because it
+// may be starting at the same time as this node.
 func (c *listCreator) hasServedBefore(members []gossip.Member) bool {
 	isUnknown := func(o gossip.Origin) bool {
 		return !slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Origin == o && m.Protocol != 0 })
@@ -108,17 +112,24 @@ func (c *listCreator) createNew() {
 const onlyForFirstDeployment = "store.empty-until is only for a first deployment, and undoes logouts after the loss " +
 	"of a list"
 
-// startTimeAt rounds now up to a whole second, because iat is rounded down. An earlier start time would accept tokens
-// from before now.
+// startTimeAt returns the start time of a list that is created at now. It rounds up to a whole second, because a
+// token's iat is rounded down to one. So every token from before now is refused, and every token from the start time on
+// is accepted.
 func startTimeAt(now time.Time) rescind.Millis { return (rescind.MillisOf(now) + 999) / 1000 * 1000 }
 
+// isWaived reports whether Config.EmptyUntil cancels this start time.
 func (c *listCreator) isWaived(start rescind.Millis) bool {
 	return start > recordfmt.Always && c.cfg.EmptyUntil.After(start.Time())
 }
 
-// correct moves the record's start time back, if Config.EmptyUntil asks for that. It also does so if this replica in
-// memory has copied an older list that has no record. startInMemory is 0 at a node with a store.
-func (c *listCreator) correct(startInMemory rescind.Millis) {
+// moveStartBack moves the start time in the creation record back, in two cases:
+//
+//   - Config.EmptyUntil cancels the start time.
+//   - The record holds the previous start time of the list in memory, and that time has moved back since the last call,
+//     because this replica has copied an older list that has no creation record.
+//
+// startInMemory is the present start time of the list in memory, or 0 at a node with a store.
+func (c *listCreator) moveStartBack(startInMemory rescind.Millis) {
 	creation, before := c.replica.Creation(), c.startInMemory
 	c.startInMemory = startInMemory
 
@@ -151,15 +162,18 @@ func (c *listCreator) reportLate(start rescind.Millis) {
 	}
 }
 
-// holdsBack reports whether a starting node with a store must stay unready, although all else is ready. A token
-// that is issued once the node is ready has to pass, also if a node with a faster clock has created the list. A start
-// time that is further ahead than clocks may differ is not awaited.
-func (c *listCreator) holdsBack(core *gossip.Core, now time.Duration) bool {
+// delaysReadiness reports whether a starting node with a store must stay unready, although nothing else keeps it so.
+// The node waits until it has stored a new list's creation record, and until the list's start time has come.
+//
+// The second wait ensures that a token issued by a ready node is accepted, even if a node with a faster clock has
+// created the list. The node does not wait for a start time that is further ahead than clocks may differ.
+func (c *listCreator) delaysReadiness(core *gossip.Core, now time.Duration) bool {
 	if c.inMemory {
 		return false
 	}
-	c.isLastToWait = true
-	if isUnstored := c.isPending && c.stored.IsNew || core.Durable() < c.createdAs; isUnstored {
+	c.isOtherwiseReady = true
+	isUnwritten := c.isPending && c.stored.IsNew
+	if isUnwritten || core.Durable() < c.createdAs {
 		return true
 	}
 
@@ -173,9 +187,9 @@ func (c *listCreator) holdsBack(core *gossip.Core, now time.Duration) bool {
 	return now < c.waitsUntil
 }
 
-// endOlderTokens refuses for good every token that has been issued so far, because the list has lost revocations. It
-// does so only if mayEnd, which runs on the loop's goroutine, returns nil. It returns once this node has stored that,
-// and a new token passes.
+// endOlderTokens permanently revokes every token that has been issued so far, because the list has lost revocations. It
+// first calls mayEnd on the loop's goroutine, and does nothing if that returns an error. It returns when this node has
+// stored the records and their start time has come, so that a new token is accepted.
 func (n *Node) endOlderTokens(ctx context.Context, mayEnd func(*gossip.Core) error) error {
 	var start rescind.Millis
 	var records []rescind.Record
@@ -192,7 +206,8 @@ func (n *Node) endOlderTokens(ctx context.Context, mayEnd func(*gossip.Core) err
 		return err
 	}
 
-	// Commits are ordered, so all records are stored once this repeat is.
+	// proposeOwn gives no way to wait for the commit, so write one of the records again, and wait for that. Commits are
+	// ordered, so the other records are then stored too.
 	if err := n.writer.persist(ctx, time.Now(), records[0], localWrite); err != nil {
 		return err
 	}

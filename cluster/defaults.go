@@ -50,7 +50,7 @@ func (c Config) withDefaults() Config {
 func (c Config) rejectsStale() bool { return c.RejectStale || c.StrictChecks }
 func (c Config) servesStale() bool  { return c.ServeStale && !c.rejectsStale() }
 
-// hasDefaultOnStale reports whether checks.on-stale is auto.
+// hasDefaultOnStale reports whether none of those three settings is set. The server calls that checks.on-stale: auto.
 func (c Config) hasDefaultOnStale() bool { return !c.ServeStale && !c.rejectsStale() }
 
 // maxStaleness returns MaxStaleness, or its default.

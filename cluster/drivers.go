@@ -52,11 +52,15 @@ var errNoStoreDrivers = errors.New(
 // checkSupports returns an error if c needs a driver that d lacks.
 func (d Drivers) checkSupports(c Config) error {
 	var transports, stores error
-	if (c.Gossip != nil && d.OpenMemberlist == nil) || (c.NATS != nil && d.OpenNATS == nil) {
+	lacksGossip := c.Gossip != nil && d.OpenMemberlist == nil
+	lacksNATS := c.NATS != nil && d.OpenNATS == nil
+	if lacksGossip || lacksNATS {
 		transports = errors.New("cluster: gossip and NATS need drivers; set Config.Drivers to transports.Drivers(nil)")
 	}
-	hasDisk := c.DataDir != "" && c.needsDataDir()
-	if (hasDisk && d.OpenDisk == nil) || (c.usesJetStream() && d.OpenStream == nil && d.OpenBuckets == nil) {
+
+	lacksDisk := c.DataDir != "" && c.needsDataDir() && d.OpenDisk == nil
+	lacksJetStream := c.usesJetStream() && d.OpenStream == nil && d.OpenBuckets == nil
+	if lacksDisk || lacksJetStream {
 		stores = errNoStoreDrivers
 	}
 	return cmp.Or(stores, transports)

@@ -40,7 +40,8 @@ type lifetimeKeeper struct {
 	write func(records ...rescind.Record) (seq uint64) // This is loop.proposeOwn; loop.start sets it.
 	due   chan struct{}                                // observe signals to run that the lifetime record must be stored.
 
-	// storing is the lock that store holds. With a mutex, the clock of testing/synctest would stop while Shutdown waits.
+	// storing is a lock that serialises the calls of lifetimeKeeper.store. It is a channel because the fake clock of
+	// testing/synctest stops while a goroutine, here that of Shutdown, waits for a mutex.
 	storing chan struct{}
 
 	readySince time.Duration // This is 0 until the node is ready. Only the loop uses it.
@@ -54,17 +55,22 @@ func newLifetimeKeeper(n *Node) *lifetimeKeeper {
 	}
 }
 
-// observe takes the lifetimes of the live peers in v. The loop calls it before it publishes v, so a joining node has
-// its peers' lifetime before it is ready. isReady says whether the node is ready with v.
+// observe compares this node's token lifetime with those of the live peers in v. It makes Node.Retention cover the
+// longest, writes a raise if the longest has grown, and wakes run if the lifetime record must be stored.
+//
+// The loop calls observe before it publishes v, so a joining node has its peers' lifetime before it is ready. isReady
+// says whether the node is ready with v.
 func (k *lifetimeKeeper) observe(v *view, isReady bool) {
 	now := k.state.nowMillis()
 	shortest, longest := k.lifetimesAmong(v.Members)
 	lifetimesDiffer := shortest < longest
 	if !v.IsClockOff && (k.remember || lifetimesDiffer) {
-		former := k.formerLifetime(v.At, now) // NoteLifetime changes this result.
+		former := k.formerLifetime(v.At, now) // Read this first, because NoteLifetime changes it.
 		k.replica.NoteLifetime(longest, now)
 		if former > 0 && lifetimesDiffer {
-			former = max(former, shortest) // Nodes that do not remember their lifetime may have outgrown the record.
+			// Without Config.RememberLifetime, all nodes may have moved to a longer lifetime than the record shows. The
+			// list has then kept its revocations for at least the shortest lifetime of the running nodes.
+			former = max(former, shortest)
 		}
 		hasGrown := former > 0 && former+time.Second < longest
 		if isReady && hasGrown {
@@ -97,7 +103,8 @@ func (k *lifetimeKeeper) lifetimesAmong(members []gossip.Member) (shortest, long
 const meetsPeersWithin = 10 * time.Second
 
 // formerLifetime returns how long the list has kept revocations so far, or 0 if this node cannot know. A node with a
-// store may be ready before it has met its peers, and must not take their longer lifetime for a raise.
+// store cannot know during its first meetsPeersWithin of readiness. It may not have met its peers yet, and would
+// mistake their longer lifetime for a raise.
 func (k *lifetimeKeeper) formerLifetime(at time.Duration, now rescind.Millis) time.Duration {
 	switch {
 	case k.readySince == 0:

@@ -63,7 +63,9 @@ func Start(cfg Config) (*Node, error) {
 	}
 	n := newNode(cfg)
 	cfg.logKeyRotation(n.log)
-	if n.natsServer, err = startEmbeddedNATS(cfg, n.log); err != nil { // That server may hold the store.
+
+	// The embedded NATS server starts before the store opens, because the store may be a stream on that server.
+	if n.natsServer, err = startEmbeddedNATS(cfg, n.log); err != nil {
 		return nil, err
 	}
 	s, err := n.openStore(cfg.Drivers)
@@ -71,11 +73,13 @@ func Start(cfg Config) (*Node, error) {
 		n.natsServer.close()
 		return nil, err
 	}
+
 	n.assemble(&s)
 	n.writer.isAckConfigured.Store(isAckConfigured)
 	if err := n.connect(cfg.Drivers); err != nil {
 		return nil, errors.Join(err, n.release(context.Background()))
 	}
+
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
 	n.running.Go(func() { n.run(ctx) })

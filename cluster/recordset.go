@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
-	"time"
 
 	"rescind"
 	"rescind/filter"
@@ -43,9 +41,11 @@ func (s *recordSet) add(r rescind.Record) (joined rescind.Record, err error) {
 	return joined, err
 }
 
-// addForIssuer is like add, but also applies the issuer's quota. An administrator is exempt from the quota, and may
-// exceed the set's size limit by a small reserve. Provisional reinstatements have a limit of their own, and do not
-// consume the quota that the issuer's logouts need. Rotations leave a quarter of the set and of the quota to logouts.
+// addForIssuer is like add, but also applies the issuer's quota. These records have special rules:
+//
+//   - An administrator's record is exempt from the quota, and may exceed the set's size limit by a small reserve.
+//   - A provisional reinstatement has a limit of its own, and does not consume the quota that logouts need.
+//   - The record of a refresh token's rotation must leave a quarter of the set and of the quota free for logouts.
 func (s *recordSet) addForIssuer(ctx context.Context, r rescind.Record, by submission) (
 	joined rescind.Record, changed bool, err error,
 ) {
@@ -57,14 +57,17 @@ func (s *recordSet) addForIssuer(ctx context.Context, r rescind.Record, by submi
 		}
 		limit -= limit / 4
 	}
-	counted := limit > 0 && !administrator && revocableByHolder(r.Digest.Scope()) && !recordfmt.IsProvisional(r)
-	if counted {
+
+	isExempt := administrator || !revocableByHolder(r.Digest.Scope()) || recordfmt.IsProvisional(r)
+	counted := limit > 0 && !isExempt
+	if counted { // Only a new digest consumes the quota.
 		_, known := s.set.Lookup(r.Digest)
 		counted = !known
 	}
 	if counted && !s.quota.allows(by.issuer, s.state.nowMillis(), limit) {
 		return r, false, fmt.Errorf("%w for this issuer, which may use %d%% of it", rescind.ErrFull, p.IssuerShare)
 	}
+
 	if administrator {
 		joined, changed, err = s.set.AddByAdministrator(r)
 	} else {
@@ -104,8 +107,9 @@ func (s *recordSet) exceedsWithdrawals(r rescind.Record) bool {
 }
 
 // addUse adds the record of a one-time token that this node has just accepted. In the mode rescind.Available, it fails
-// if the token is already used or revoked. In the mode rescind.Strict, JetStream has already confirmed that this use is
-// the first, so the record is added even if the set has filled up since the caller checked its capacity.
+// if the token is already used or revoked. In the mode rescind.Strict, the database or JetStream has already confirmed
+// that this use is the first, so the record is added even if the set has filled up since the caller checked its
+// capacity.
 func (s *recordSet) addUse(record rescind.Record, own *ownUse, mode rescind.Mode) error {
 	return s.uses.accept(record.Digest, own, func(held rescind.Record, found bool) error {
 		if mode == rescind.Strict {
@@ -145,7 +149,8 @@ func (s *recordSet) mergeAll(records []rescind.Record) (changed int) {
 	return s.mergeStored(records)
 }
 
-// noteReceived passes a peer's records to a store that writes them later if their author does not.
+// noteReceived passes a peer's records to the store, if that is a database. If the peer then fails to store its
+// records, for example because it has crashed, this node stores them.
 func (s *recordSet) noteReceived(records []rescind.Record) {
 	if registry := s.state.store.Registry; registry != nil {
 		registry.Expect(records)
@@ -228,63 +233,4 @@ func (s *recordSet) sweep() {
 		s.counters.Unsound.Add(uint64(corrupted))
 		s.log.Error("part of the revocation set in memory is corrupted; it will be repaired from the peers")
 	}
-}
-
-// maxQuotaIssuers limits how many issuers an issuerQuota tracks. Further issuers have no quota.
-const maxQuotaIssuers = 1024
-
-// issuerQuota counts the unexpired records that this node has accepted for each issuer, so that neither an issuer nor
-// an attacker with the issuer's key can fill the set. The quota does not count records that other nodes accepted, or
-// that this node accepted before it last started. The zero value is ready for concurrent use.
-type issuerQuota struct {
-	mu     sync.Mutex
-	issuer map[string]*issuerUsage
-}
-
-// issuerUsage counts the records of one issuer.
-type issuerUsage struct {
-	total  int
-	byHour map[int64]int // The number of records that expire in each hour.
-	swept  int64         // The hour up to which expired records have been subtracted from the field total.
-}
-
-func hourOf(m rescind.Millis) int64 { return int64(m) / time.Hour.Milliseconds() }
-
-// allows reports whether issuer has fewer than limit unexpired records.
-func (q *issuerQuota) allows(issuer string, now rescind.Millis, limit int) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	usage := q.issuer[issuer]
-	if usage == nil {
-		return true
-	}
-	if hour := hourOf(now); usage.swept < hour {
-		for h, n := range usage.byHour {
-			if h < hour {
-				usage.total -= n
-				delete(usage.byHour, h)
-			}
-		}
-		usage.swept = hour
-	}
-	return usage.total < limit
-}
-
-// count adds one record with the given expiry to the usage of issuer.
-func (q *issuerQuota) count(issuer string, expires rescind.Millis) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	usage := q.issuer[issuer]
-	if usage == nil {
-		if len(q.issuer) >= maxQuotaIssuers {
-			return
-		}
-		if q.issuer == nil {
-			q.issuer = make(map[string]*issuerUsage)
-		}
-		usage = &issuerUsage{byHour: make(map[int64]int)}
-		q.issuer[issuer] = usage
-	}
-	usage.total++
-	usage.byHour[hourOf(expires.Add(rescind.RetentionMargin))]++
 }

@@ -23,9 +23,11 @@ type dedupCache struct {
 	mu sync.Mutex
 
 	// lastLocal is the highest sequence number of a record that a call has stored with rescind.AckLocal, or as a row of
-	// an import. A logout with several records stores all but its last in one of these ways, because a peer that
-	// acknowledges a record has the earlier ones too. The answer to the last record must therefore cover lastLocal, even
-	// if that record is older.
+	// an import.
+	//
+	// A logout with several records stores all but its last in one of these ways, and waits for the peers only at the
+	// last. If that last record is a repeat, its cached sequence number can be lower than those of the other records.
+	// The repeat must therefore wait for acknowledgements up to lastLocal.
 	lastLocal uint64
 
 	// The cache consists of two maps (generations). When the recent one is full, the older one is dropped as a whole.
@@ -92,7 +94,7 @@ func (c *dedupCache) find(record rescind.Record) (entry dedupEntry, lastLocal ui
 	return entry, c.lastLocal, ok
 }
 
-// noteLocal records that a call has been answered with the sequence number seq, and relies on a later write's wait.
+// noteLocal raises lastLocal to seq. It is for a call that has stored its record without waiting for the peers.
 func (c *dedupCache) noteLocal(seq uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

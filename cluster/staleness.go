@@ -12,8 +12,9 @@ import (
 // This file answers the questions that a check asks before it reads the list: is the node ready, and is its list recent
 // enough? The first four methods are the functions of replica.Config, for every store.
 //
-// With a database, each read of the log gives the node a lease, and a logout waits for the node only until that lease
-// expires. So these methods first wait for a read that is overdue. With other stores, they never wait.
+// With a database, each read of the log gives the node a lease. A logout at another node waits for this node only until
+// that lease expires, so a node with an expired lease may lack a confirmed logout. These methods therefore first wait
+// for a read that is overdue. With other stores, they never wait.
 //
 // By default, a node refuses checks once it has been out of touch for Policy.MaxStaleness. A node is in touch under
 // these conditions:
@@ -35,15 +36,18 @@ func (s *nodeState) isInTouch(limit time.Duration) bool {
 
 	lag := s.outOfTouch(s.latest(), arrived) // A ready node has a view.
 	if lag > limit && leases != nil {
-		// After a freeze, the first read may need new connections. A check that would fail waits as long as a strict one,
-		// which is not at all once the database has been away for a second.
+		// The check is about to fail. But the process may just have been frozen, and its first read may be slow because
+		// it needs new connections. So wait for a lease, as a strict check does. AwaitLease returns at once if the
+		// database has been unavailable for a second.
 		leases.AwaitLease(arrived)
 		lag = s.outOfTouch(s.latest(), arrived)
 	}
 	return lag <= limit && s.answersChecks()
 }
 
-// isLeased is replica.Config.Leased. Only strict checks call it, and those need a database.
+// isLeased is replica.Config.Leased. It reports whether the node answers checks, holds a lease that covers the check's
+// arrival, and is at most maxStaleness behind. Only strict checks call it. They need a database, so s.store.Leases is
+// not nil.
 func (s *nodeState) isLeased(maxStaleness time.Duration) bool {
 	arrived := steady()
 	if !s.isReady() || !s.store.Leases.AwaitLease(arrived) {
@@ -74,7 +78,7 @@ func (s *nodeState) awaitOverdueRead() {
 // isServing reports whether the node is ready, and its clock is not known to be wrong.
 func (s *nodeState) isServing() bool { return s.life.isReady() && !s.clockOff.Load() }
 
-// answersChecks also requires that the node's list is still the one in its store.
+// answersChecks reports whether the node is serving, and no other list has replaced the node's list in its database.
 func (s *nodeState) answersChecks() bool {
 	return s.isServing() && (s.store.Leases == nil || !s.store.Leases.IsReplaced())
 }
@@ -92,8 +96,8 @@ func (s *nodeState) stalenessAt(now time.Duration) (bound time.Duration, known b
 	return s.stalenessOf(v, now), true
 }
 
-// stalenessOf is the bound that follows from v. It is 0 for a node without members and without a shared log, because no
-// other node writes.
+// stalenessOf returns the staleness bound at the time now, given the view v, which must have a bound. The result is 0
+// for a node without members and without a shared log, because no other node writes.
 func (s *nodeState) stalenessOf(v *view, now time.Duration) time.Duration {
 	asOf := v.AsOf
 	switch {
@@ -115,8 +119,10 @@ func (s *nodeState) lagAt(now time.Duration) replica.Lag {
 	return lag
 }
 
-// outOfTouch returns how long before the time now the node was last in touch. Without a shared log, it bridges the
-// moments without a staleness bound, as while a member joins, with the latest known one.
+// outOfTouch returns how long before the time now the node was last in touch, or store.Forever if it never was.
+//
+// Without a shared log, that is the staleness bound. A view can briefly lack a bound, as while a member joins. The time
+// then counts from the latest view that had one.
 func (s *nodeState) outOfTouch(v *view, now time.Duration) time.Duration {
 	switch {
 	case s.store.Leases != nil: // The latest read may be more recent than the view.
@@ -144,7 +150,8 @@ type refusalWatch struct {
 	isLogged bool
 }
 
-// logRefusalAfter spares the log a replica that has woken from a freeze, and whose checks only wait for a read.
+// logRefusalAfter is how long refusals must last before they are logged. A replica that wakes from a freeze looks out
+// of touch for a moment, but its checks only wait for the next read.
 const logRefusalAfter = time.Second
 
 // reason returns why checks are refused at the time now, or nil. It is safe for concurrent use.

@@ -43,7 +43,7 @@ type routeFacts struct {
 	resendsUpTo uint64
 }
 
-// observe takes the present members, and the transport that has the routes to them.
+// observe updates gossipReachesAll from the present members, and from the routes that memberlist has to them.
 func (s *standby) observe(members []gossip.Member, memberlist delivery.Transport) {
 	s.gossipReachesAll = !slices.ContainsFunc(members, func(m gossip.Member) bool {
 		getsResentRecords := m.Synced && m.Echoes

@@ -8,8 +8,9 @@ import (
 	"rescind/internal/network/delivery"
 )
 
-// sendAck sends an acknowledgement at a node with both transports. Gossip alone carries it while the peer's batches
-// arrive only straight from that peer over gossip.
+// sendAck sends an acknowledgement from a node with both transports. It always tries gossip. If gossip takes the
+// message, sendAck withholds the copy for NATS, provided that the peer's latest batch came directly over gossip, and no
+// recent batch has arrived another way since.
 func (n *network) sendAck(to gossip.Origin, sealed []byte) {
 	isSent := n.memberlist.Send(delivery.Node(to), sealed)
 	if isSent && n.standby.acks.withhold(to, sealed) {
@@ -25,9 +26,11 @@ func (n *network) sendWithheld(to gossip.Origin, ack []byte) {
 	}
 }
 
-// ackRoutes decides which acknowledgements also go over NATS. Gossip may work in only one direction, and the copy of a
-// batch on NATS may arrive after the acknowledgement has been sent. ackRoutes therefore keeps that acknowledgement,
-// which goes over NATS when the copy arrives. The zero value is ready for concurrent use.
+// ackRoutes decides which acknowledgements also go over NATS. The zero value is ready for concurrent use.
+//
+// Gossip may work in only one direction, so that a peer's batch arrives but the acknowledgement is lost. The peer then
+// resends the batch over both transports. So ackRoutes keeps the latest acknowledgement that has gone over gossip
+// alone, and releases it for NATS when a copy of a recent batch arrives there.
 type ackRoutes struct {
 	mu    sync.Mutex
 	peers map[gossip.Origin]*ackRoute

@@ -17,8 +17,9 @@ import (
 
 // This file connects a node to its store. Package store has the contract between the two.
 
-// openStore opens the store that the node's settings select. Before that, config.go, validate.go, conflicts.go and
-// drivers.go check the settings of each store. Package internal/wiring/config derives them from store.kind.
+// openStore opens the store that the node's settings select. The other code that reads the settings of stores is in
+// config.go, validate.go, conflicts.go and drivers.go, and in package internal/wiring/config, which derives those
+// settings from the server's setting store.kind.
 func (n *Node) openStore(d Drivers) (store.Store, error) {
 	cfg := n.cfg
 	settings := store.Settings{
@@ -55,8 +56,8 @@ func (n *Node) openDatabase(settings store.Settings) (store.Store, error) {
 	return database.Open(own, tables, nodeForStore{n}), nil
 }
 
-// nodeForStore is a Node as its store sees it. Node.assemble creates most of the node's parts after the store has
-// opened.
+// nodeForStore implements store.Member, which documents the methods. It looks up the node's components at each call,
+// because Node.assemble creates most of them only after the store has opened.
 type nodeForStore struct{ node *Node }
 
 func (m nodeForStore) IsReady() bool            { return m.node.life.isReady() }

@@ -19,7 +19,7 @@ const (
 	searchStages
 )
 
-// usedStorePatience is how long one stage of the search keeps a member with a used store unready.
+// usedStorePatience limits how long one stage of the search keeps a member unready, if its store is not new.
 const usedStorePatience = time.Minute
 
 // heartbeatsWithin is how soon, on a working network, a node's heartbeats arrive after the node has answered a probe.
@@ -63,7 +63,8 @@ func (s *seedSearch) observe(
 	if survey.NATSError != nil {
 		obstacle = survey.NATSError.Error()
 	}
-	if obstacle == "" && (s.stage == nodeAnswers || s.isNew && s.unreached != 0) {
+	mayLackList := s.isNew && s.unreached != 0
+	if obstacle == "" && (s.stage == nodeAnswers || mayLackList) {
 		obstacle = "a node has answered probes, but none of its heartbeats has arrived at this node's advertised address"
 	}
 	return obstacle, obstacle != "" && s.spent[s.stage] >= s.limit(survey)
@@ -75,9 +76,13 @@ func (s *seedSearch) expectsHeartbeat() bool {
 	return s.stage == nodeAnswers && s.spent[nodeAnswers] < heartbeatsWithin
 }
 
-// limit returns how long the current stage may keep the member unready. A member with a new store waits without limit.
-// A member with a used store must become ready after a restart of the whole cluster, even if a seed's machine is gone.
-// It waits longer if its list came from memory, because the cluster may since have been rolled back to memory.
+// limit returns how long the current stage may keep the member unready.
+//
+//   - A member with a new store waits without limit.
+//   - Any other member must become ready after a restart of the whole cluster, even if a seed's machine is gone. It
+//     waits for at most usedStorePatience, and in the stage seedsResolve no longer than the join timeout.
+//   - If the store's list came from memory, the cluster may since have been rolled back to memory. The join timeout
+//     then does not apply, and the member waits without limit while the lookup of every seed fails.
 func (s *seedSearch) limit(survey *gossip.Survey) time.Duration {
 	switch {
 	case s.isNew, s.isFromMemory && s.stage == lookupFails && !survey.GossipWorks():
@@ -101,7 +106,8 @@ func unreachedNode(survey *gossip.Survey, reached []gossip.Origin) gossip.Origin
 func stageOf(survey *gossip.Survey, reached []gossip.Origin) searchStage {
 	fails, resolves := false, len(survey.Seeds) == 0
 	for _, seed := range survey.Seeds {
-		fails, resolves = fails || seed.Error != nil, resolves || len(seed.Addresses) > 0
+		fails = fails || seed.Error != nil
+		resolves = resolves || len(seed.Addresses) > 0
 	}
 	switch {
 	case unreachedNode(survey, reached) != 0:

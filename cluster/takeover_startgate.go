@@ -14,9 +14,10 @@ import (
 
 // startGate decides whether a store takes over the start time of a list in memory.
 //
-// A stored start time ends every older token for good. That is right for a new store, whose users come from that list.
-// But a store that is in use may only have met another service that started first, with an empty list. Such a store
-// takes a later start time only after an operator has ended the older tokens.
+// A stored start time permanently revokes every older token. That is right for a new store, whose users come from the
+// list in memory. But if the store is already in use, the replicas in memory may be another service that has just
+// started with an empty list, and their start time would log out all of the store's users. So a store in use accepts a
+// later start time only after an operator has revoked the older tokens.
 //
 // Only the loop calls its methods.
 type startGate struct {
@@ -39,9 +40,9 @@ type startGate struct {
 // refusalLasts is how long a refusal is reported. The core asks far more often while it reaches the list.
 const refusalLasts = 3 * time.Second
 
-// observe takes the members that a starting node knows. An empty disk that joins running members is not a new store,
-// because they would copy its start time. The node may still accept the start time that those members have accepted,
-// as when several replicas get disks at once.
+// observe marks the store as in use if a starting node meets a running member that serves from a store. Even an empty
+// disk is then not a new store, because those members would copy any start time that it accepts. The node may still
+// accept the start time that those members have accepted, as when several replicas get disks at once.
 func (g *startGate) observe(members []gossip.Member) {
 	for _, m := range members {
 		if servesFromStore := m.Alive && m.Synced && !m.InMemory; servesFromStore {
@@ -59,7 +60,8 @@ func (g *startGate) markInUse(since rescind.Millis) {
 
 func (g *startGate) isInUse() bool { return g.usedSince != 0 }
 
-// startRecords implements gossip.Store.StartRecords.
+// startRecords implements gossip.Store.StartRecords. It returns the records that store the start time of a list in
+// memory, or nil if the gate refuses that time.
 func (g *startGate) startRecords(start rescind.Millis) []rescind.Record {
 	isLater := start > max(g.replica.Start(), g.usedSince)
 	if g.isInUse() && isLater && !g.hasEndedTokensBefore(start) {
@@ -72,8 +74,11 @@ func (g *startGate) startRecords(start rescind.Millis) []rescind.Record {
 	return g.replica.StartRecords(start, g.cfg.Issuers, g.cfg.Now())
 }
 
-// hasEndedTokensBefore reports whether the older tokens of all issuers are revoked, or the operator has run the command
-// that startGate.reason recommends. That command names one issuer, and is recognised by its time.
+// hasEndedTokensBefore reports whether an operator has revoked the tokens from before start. Either of these counts:
+//
+//   - Every issuer in Config.Issuers has a revocation that covers those tokens.
+//   - One issuer has such a revocation with a cutoff less than a second after start. That is the result of the command
+//     that startGate.reason recommends, which names only one issuer.
 func (g *startGate) hasEndedTokensBefore(start rescind.Millis) bool {
 	hasEndedAll := len(g.cfg.Issuers) > 0
 	for _, issuer := range g.cfg.Issuers {

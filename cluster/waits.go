@@ -56,7 +56,8 @@ func kindOfRevocation(purpose nodeapi.Purpose, record rescind.Record) writeKind 
 	return logoutWrite
 }
 
-// parties is a set of those for whom a write waits. The function that does each wait explains its limit.
+// parties is a bit set. Each bit is a group of nodes (a party) for which a write can wait. writer.await calls one
+// function for each party, whose comment gives the time limit.
 type parties uint8
 
 const (
@@ -71,9 +72,10 @@ func (p parties) has(party parties) bool { return p&party != 0 }
 // requirements say what must be true before a write succeeds, besides that this node has stored the record.
 type requirements struct {
 	awaits parties
-	level  rescind.Ack // The party enoughNodes has this many nodes.
+	level  rescind.Ack // This ack level says how many nodes the party enoughNodes needs.
 
-	// countsListedMembers means that the level is counted among the listed members, even if the store has its own count.
+	// countsListedMembers means that the level is counted among the members in the member list, even if the store has
+	// its own rule (store.Quorum).
 	countsListedMembers bool
 
 	// An urgent record is sent again and gossiped if a peer does not acknowledge it.
@@ -100,12 +102,15 @@ func requirementsOf(kind writeKind, level ackLevel, mode store.WriteMode, hasFol
 	return requirements{level: rescind.AckLocal}
 }
 
+// partiesOfLogout returns the parties for which a logout waits. Only the call itself can skip the wait for every
+// member, by passing rescind.AckLocal. That level in the policy skips only the waits for the registered replicas and
+// the followers.
 func partiesOfLogout(level ackLevel, mode store.WriteMode, hasFollowers bool) parties {
 	asksForLocal := level.isNamed && level.ack == rescind.AckLocal
 	switch {
-	case asksForLocal && level.isOfCall: // The call may be one of several, of which only the last waits.
+	case asksForLocal && level.isNamedByCall: // The caller may wait at a later write; see reliesOnLaterWrite.
 		return enoughNodes
-	case asksForLocal, mode != store.ModeDatabase: // No policy shortens the wait for every member.
+	case asksForLocal, mode != store.ModeDatabase:
 		return everyMember | enoughNodes
 	case hasFollowers:
 		return registeredReplicas | ownFollowers | everyMember | enoughNodes
@@ -113,6 +118,8 @@ func partiesOfLogout(level ackLevel, mode store.WriteMode, hasFollowers bool) pa
 	return registeredReplicas | everyMember | enoughNodes
 }
 
+// partiesOfRefresh returns the parties for which the record of a refresh waits. It ends no session, so it never waits
+// for the registered replicas or the followers.
 func partiesOfRefresh(level ackLevel, mode store.WriteMode) parties {
 	// A member with a disk stays listed while it is down, and would slow every refresh.
 	hasDisks := mode == store.ModeDisks || mode == store.ModeNamedDisks
@@ -122,7 +129,8 @@ func partiesOfRefresh(level ackLevel, mode store.WriteMode) parties {
 	return everyMember | enoughNodes
 }
 
-// asksAll reports whether every replica of a large fleet should acknowledge the record at once. Other peers always do.
+// asksAll reports whether every replica of a large fleet should acknowledge the record at once, without a further
+// request. In any other cluster, the peers acknowledge every record anyway.
 func (r requirements) asksAll() bool {
 	return r.awaits.has(registeredReplicas) || store.DependsOnMembers(r.level)
 }
@@ -146,7 +154,8 @@ func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
 		return err
 	}
 
-	// The followers' leases expire together with the replicas' leases, so their wait begins now.
+	// Start the wait for the followers now, so that it overlaps the wait for the replicas. The leases of both expire
+	// within the same 400 ms.
 	var followersHaveIt <-chan struct{}
 	if waiter.awaits.has(ownFollowers) {
 		followersHaveIt = w.followers.enforced()
@@ -211,9 +220,10 @@ func (w *writer) awaitStored(ctx context.Context, waiter *ackWaiter) error {
 // The caller's context cannot shorten this wait, or the call would report success before every replica enforces the
 // record.
 //
-// A logout always waits the full time if a replica has neither gossip nor NATS. It also does so while the table may
-// lack a lease holder. That lasts for 4 s, or 20 s among 40 or more replicas, after this node has noticed one of these
-// signs: its own row is missing, rows are lost, or the database's clock has jumped.
+// A logout waits the full time if a replica has neither gossip nor NATS, because that replica cannot acknowledge. It
+// also does so while the table of registrations may lack a replica that holds a lease. This node assumes that for 4 s,
+// or 20 s among 40 or more replicas, after it has noticed one of these signs: its own row is missing, rows are lost, or
+// the database's clock has jumped.
 func (w *writer) awaitRegistered(ctx context.Context, waiter *ackWaiter) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), freshness.Window)
 	defer cancel()
@@ -226,7 +236,7 @@ func (w *writer) awaitRegistered(ctx context.Context, waiter *ackWaiter) {
 		w.acks.GiveUp(waiter, registeredReplicas)
 	}
 
-	// The registry also needs to know that no replica was late.
+	// Report the result even if no replica was late, because that clears the registry's suspicion of earlier late ones.
 	if isLate, isKnown := waiter.LateRegistered(); isKnown {
 		w.deadlines.note(w.store.Registry.NoteLate(isLate), freshness.Window)
 	}
@@ -261,9 +271,9 @@ func (w *writer) awaitEnoughNodes(ctx context.Context, waiter *ackWaiter) error 
 	return nil
 }
 
-// missedDeadlines counts the replicas for which a logout has waited in vain, and logs one such logout a minute. That
-// line is no warning, because any start or crash can cause it; package database warns of a cause that lasts. It is
-// safe for concurrent use.
+// missedDeadlines counts the replicas that did not acknowledge a logout in time, and logs at most one such logout a
+// minute. It logs at the level Info, because any start or crash of a replica can cause a miss. Package database warns
+// if a replica keeps missing. missedDeadlines is safe for concurrent use.
 type missedDeadlines struct {
 	state    *nodeState
 	counters *counters

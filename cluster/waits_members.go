@@ -9,9 +9,10 @@ import (
 
 // This file keeps the set of members, in memory or with disks, for which a logout waits; waits.go has the wait.
 //
-// In memory, a logout waits only for the replicas that are known to hold the list. So a new replica becomes ready only
-// once every peer knows that, and once it holds the records that those peers wrote before they knew. A member with a
-// disk does not wait for that, so a logout waits for it from its first heartbeat.
+// A logout waits for a replica in memory only once that replica is known to hold the list. So a new replica in memory
+// becomes ready only when every peer knows that it holds the list, and it has the records that those peers wrote before
+// they knew. A member with a disk becomes ready without that handshake, so a logout waits for it from its first
+// heartbeat.
 
 // awaitedReplicas is the set of replicas that logouts wait for. All waiting logouts share it, so a logout also waits
 // for a replica that this node meets during the call.
@@ -24,7 +25,8 @@ type awaitedReplica struct {
 	name   string
 }
 
-// awaited selects the members that may need a logout's message. A member with a store reads a shared log instead.
+// awaited returns the members whose acknowledgements a logout may need. Without a shared log, those are all members.
+// With one, they are only the replicas in memory, because the other members read that log.
 func (s *nodeState) awaited(members []gossip.Member) (replicas []gossip.Member) {
 	if s.store.Shared == nil {
 		return members

@@ -35,11 +35,11 @@ var (
 
 	defaultLevels = []ackLevel{{ack: rescind.AckLocal}, {ack: 1}, {ack: rescind.AckMajority}}
 	policyLocal   = []ackLevel{{ack: rescind.AckLocal, isNamed: true}}
-	callLocal     = []ackLevel{{ack: rescind.AckLocal, isNamed: true, isOfCall: true}}
+	callLocal     = []ackLevel{{ack: rescind.AckLocal, isNamed: true, isNamedByCall: true}}
 	namedOthers   = []ackLevel{
 		{ack: 1, isNamed: true},
 		{ack: 2, isNamed: true},
-		{ack: 2, isNamed: true, isOfCall: true},
+		{ack: 2, isNamed: true, isNamedByCall: true},
 		{ack: rescind.AckMajority, isNamed: true},
 		{ack: rescind.AckAll, isNamed: true},
 	}

@@ -10,8 +10,10 @@ import (
 )
 
 // Suspension validates the arguments of a Suspend and returns the request to pass to Decide, here or at a member.
-// The request is stamped now, or just after the latest decision about the subject that this node holds.
 // Errors are of type *rescind.InvalidError.
+//
+// A decision is a suspension or a reinstatement of one subject. Its stamp is a timestamp that orders it among that
+// subject's decisions. The request's stamp is now, or just after the latest decision that this node holds.
 func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Time) (recordfmt.Decision, error) {
 	request, err := r.request(s.Key(), recordfmt.Suspend, ack, now)
 	switch {
@@ -28,7 +30,7 @@ func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Tim
 	default:
 		request.End = rescind.MillisOf(s.Until.Add(time.Millisecond - 1))
 	}
-	return r.afterHeld(request), err
+	return r.stampAfterLatest(request), err
 }
 
 // Reinstatement validates the arguments of a Reinstate and returns the request to pass to Decide. Its stamp and
@@ -44,7 +46,7 @@ func (r *Replica) Reinstatement(s rescind.Reinstatement, ack rescind.Ack, now ti
 	case s.IssuedBefore.After(now):
 		request.End = rescind.MillisOf(s.IssuedBefore)
 	}
-	return r.afterHeld(request), err
+	return r.stampAfterLatest(request), err
 }
 
 func (r *Replica) request(
@@ -57,7 +59,8 @@ func (r *Replica) request(
 	return recordfmt.Decision{Subject: r.Digest(key), Kind: kind, Stamp: at, End: at}, ack.Validate()
 }
 
-func (r *Replica) afterHeld(request recordfmt.Decision) recordfmt.Decision {
+// stampAfterLatest returns request with a stamp that is later than that of the subject's latest decision in the set.
+func (r *Replica) stampAfterLatest(request recordfmt.Decision) recordfmt.Decision {
 	return request.After(r.set.Decision(request.Subject).Stamp)
 }
 
@@ -65,8 +68,9 @@ func (r *Replica) afterHeld(request recordfmt.Decision) recordfmt.Decision {
 // as the given ack requires. The receipt is that of the decision in effect afterwards, with the subject's digest and
 // the decision's end.
 //
-// The request may have waited, and other members may get copies of it. Its records are therefore dated by its stamp.
-// If a later decision is in effect, the receipt has the warning nodeapi.Superseded, and ack applies to that decision.
+// A request can be delayed, and a follower may send it to several members. Its records are therefore dated by its
+// stamp, not by now. If a later decision is in effect, the receipt has the warning nodeapi.Superseded, and ack applies
+// to that decision.
 //
 // A suspension and its lifting each come with an ordinary "log out everywhere", so that followers and feed readers
 // that know nothing of decisions refuse at least the tokens that have been issued so far.
@@ -81,11 +85,15 @@ func (r *Replica) Decide(
 		expiresAt := recordfmt.RoundExpiry(rescind.MillisOf(now.Add(retention)), retention)
 		return rescind.Record{Digest: next.Subject, IssuedBefore: cutoff, ExpiresAt: expiresAt}
 	}
-	var first rescind.Record // stored first, so that a failure leaves the subject suspended
+
+	// The winner is the decision in effect afterwards. Some requests need another record, first, which is stored before
+	// the winner, so that a failure between the two writes leaves the subject suspended.
+	var first rescind.Record
 	winner := next
 	switch {
 	case superseded:
-		if winner = held; next.Kind == recordfmt.Suspend { // The suspension refuses the tokens up to the later decision.
+		winner = held
+		if next.Kind == recordfmt.Suspend { // The suspension still refuses the tokens up to the later decision.
 			first = next.Record()
 		}
 	case next.Kind == recordfmt.Lift:
@@ -105,7 +113,7 @@ func (r *Replica) Decide(
 	if first != (rescind.Record{}) {
 		writes = append(writes, writeOf(first))
 	}
-	ofWinner := len(writes)
+	winnerIndex := len(writes)
 	writes = append(writes, writeOf(winner.Record()))
 	if next.Kind == recordfmt.Suspend { // last, so that watchers find the subject suspended when they are called
 		writes = append(writes, writeOf(logoutUpTo(min(rescind.MillisOf(now), next.Stamp))))
@@ -115,7 +123,7 @@ func (r *Replica) Decide(
 		return rescind.Receipt{}, err
 	}
 
-	receipt := receipts[ofWinner]
+	receipt := receipts[winnerIndex]
 	receipt.Digest, receipt.IssuedBefore = next.Subject, r.set.Decision(next.Subject).End.Time()
 	if superseded {
 		receipt.Warnings = append(receipt.Warnings, nodeapi.Superseded)

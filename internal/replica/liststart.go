@@ -27,7 +27,8 @@ func (s *listStart) isAfter(t *rescind.Token) bool {
 	}
 	// The token has no time of issue. Its expiry is compared too, because a verifier's leeway would otherwise let a
 	// token from before the start pass for a short time after lastExpiry.
-	return !s.isAged || t.ExpiresAt != 0 && t.ExpiresAt <= s.lastExpiry
+	expiresLikeOlderToken := t.ExpiresAt != 0 && t.ExpiresAt <= s.lastExpiry
+	return !s.isAged || expiresLikeOlderToken
 }
 
 // verdict returns the verdict on a token that may have been issued before the start. A token without any time is never

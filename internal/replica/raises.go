@@ -21,7 +21,8 @@ func (r *Replica) LifetimeAt(issued rescind.Millis) time.Duration {
 	return longest
 }
 
-// Raises returns what LoadRaises has found, in the order of recordfmt.RaiseKey. The caller must not change the result.
+// Raises returns the raises that LoadRaises has found, in the order of their numbers. A raise records that the list's
+// token lifetime grew at a certain time. The caller must not change the result.
 func (r *Replica) Raises() []recordfmt.Raise {
 	if raises := r.raises.Load(); raises != nil {
 		return *raises
@@ -29,7 +30,8 @@ func (r *Replica) Raises() []recordfmt.Raise {
 	return nil
 }
 
-// LoadRaises puts the set's records of raises into effect. Only one goroutine may call it.
+// LoadRaises reads the raises from the set, and so makes LifetimeAt apply them. Their records are numbered from 0, and
+// it stops at the first missing number. Only one goroutine may call it.
 func (r *Replica) LoadRaises() {
 	var raises []recordfmt.Raise
 	for {

@@ -16,10 +16,12 @@ const maxStamps = 1 << 16
 var errTooManyStamps = fmt.Errorf("%w: decisions about %d subjects are waiting for a member or have just failed; "+
 	"this request had no effect", rescind.ErrUnavailable, maxStamps)
 
-// Stamps orders the decisions that enter at a follower. A decision reaches the follower's set only after a member has
-// stored it, and one whose call has failed may still wait at a frozen parent. Stamps remembers such decisions, so that
-// the next one about the same subject gets a greater stamp, even within a millisecond or after the clock was set back.
-// The zero value is ready for concurrent use.
+// Stamps orders the suspensions and reinstatements (decisions) that a follower's callers request. The zero value is
+// ready for concurrent use.
+//
+// The follower's set cannot order them alone. A decision reaches that set only after a member has stored it, and one
+// whose call has failed may still wait at a frozen parent. Stamps remembers such decisions, so that the next one about
+// the same subject gets a greater stamp, even within a millisecond or after the clock was set back.
 type Stamps struct {
 	mu     sync.Mutex
 	latest map[rescind.Digest]rescind.Millis // by subject

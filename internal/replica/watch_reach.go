@@ -10,7 +10,7 @@ import (
 // maxFormer limits how many former origins a node remembers.
 const maxFormer = 1024
 
-// reach is how far the node holds each origin's stream. It is immutable.
+// reach is an immutable version vector: for each origin, it says how far the node holds that origin's records.
 type reach struct {
 	held []progress.Stream // The streams are sorted by origin.
 
@@ -19,17 +19,17 @@ type reach struct {
 	former []progress.Stream
 }
 
-// finding says what a reach shows of some versions. A higher value is further from isHeld.
-type finding int
+// coverage says whether a reach covers a version. For several versions, the highest value applies.
+type coverage int
 
 const (
-	isHeld    finding = iota // The node holds the revocation.
-	isUnknown                // The node knows nothing of the origin.
-	isLacking                // The node knows the origin, and has not reached the version.
+	isHeld    coverage = iota // The node holds the revocation.
+	isUnknown                 // The node knows nothing of the origin.
+	isLacking                 // The node knows the origin, and has not reached the version.
 )
 
-// judge returns the highest finding of the versions.
-func (r *reach) judge(versions []Version) finding {
+// coverageOf returns the highest coverage value of the versions, so the result is isHeld only if r covers them all.
+func (r *reach) coverageOf(versions []Version) coverage {
 	found := isHeld
 	for _, v := range versions {
 		stream, isKnown := r.streamOf(v.Origin)
@@ -64,7 +64,8 @@ func search(held []progress.Stream, o progress.Origin) (int, bool) {
 // equals reports whether r has exactly these positions. r may be nil.
 func (r *reach) equals(held []progress.Stream) bool { return r != nil && slices.Equal(r.held, held) }
 
-// formerAfter returns the former origins of the reach that follows r, and that has the given positions.
+// formerAfter returns the field former for the next reach, whose positions are held. It contains the origins of r that
+// held lacks, up to the latest maxFormer.
 func (r *reach) formerAfter(held []progress.Stream) []progress.Stream {
 	hasSameOrigin := func(a, b progress.Stream) bool { return a.Origin == b.Origin }
 	if slices.EqualFunc(r.held, held, hasSameOrigin) {

@@ -9,8 +9,9 @@ import (
 // maxSightings limits how many sightings a node remembers.
 const maxSightings = 4096
 
-// sightings remembers when callers first presented versions of unknown origins. Without it, each request would wait
-// for a newer staleness bound, and a node whose bound exceeds the longest wait would refuse every retry too.
+// sightings remembers when each caller first presented a version of an unknown origin. WaitFor accepts such a version
+// once the node is up to date as of that time. If each retry counted from its own arrival, a node whose staleness
+// exceeds the longest wait would refuse every retry.
 //
 // A sighting counts only for its own caller. A client that guesses a future version therefore cannot shorten the wait
 // of the user who later gets that version. The zero value is empty.

@@ -9,7 +9,8 @@ import (
 	"rescind/internal/protocol/recordfmt"
 )
 
-// Tokens are watched tokens. Its zero value is not ready for use, see NewTokens.
+// Tokens holds the watched tokens, and calls a token's callback when a record revokes that token. Create one with
+// NewTokens.
 type Tokens struct {
 	count atomic.Int64  // so that a record costs nothing while nobody watches
 	woken chan struct{} // holds one token while due is not empty
@@ -19,8 +20,8 @@ type Tokens struct {
 	due      []*tokenWatch // revoked, and not yet notified
 }
 
-// tokenWatch is one watched token. It is a member of one list for each of its
-// identifiers, which other tokens may share.
+// tokenWatch is one watched token. Tokens.byDigest has a linked list of watches for each digest, and a watch is in one
+// list for each of its token's identifiers. So a record finds its watches with one lookup.
 type tokenWatch struct {
 	links    []watchLink
 	legacy   legacyWatch
@@ -147,7 +148,7 @@ func (t *Tokens) Fire(r rescind.Record) {
 		t.linkLegacyLocked()
 	}
 	for link := t.byDigest[r.Digest]; link != nil; {
-		next := link.next // removing clears nothing, but the list moves on
+		next := link.next // Read this before removeLocked unlinks the watch.
 		if r.Covers(link.watch.issuedAt) && t.removeLocked(link.watch) {
 			t.due = append(t.due, link.watch)
 		}

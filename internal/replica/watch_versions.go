@@ -143,7 +143,7 @@ func (v *Versions) WaitFor(ctx context.Context, version string, most time.Durati
 	if r == nil {
 		return rescind.ErrNotReady
 	}
-	found := r.judge(versions)
+	found := r.coverageOf(versions)
 	if found == isHeld {
 		return nil
 	}
@@ -194,13 +194,13 @@ func (v *Versions) await(ctx context.Context, versions []Version, presentedAt ti
 
 // holds reports whether the node holds the revocations of versions that existed at the time presentedAt.
 func (v *Versions) holds(versions []Version, presentedAt time.Duration) bool {
-	if found := v.reach.Load().judge(versions); found != isUnknown || v.knowsAll {
+	if found := v.reach.Load().coverageOf(versions); found != isUnknown || v.knowsAll {
 		return found == isHeld
 	}
 	now := SteadyClock() // Read the clock before the bound, so that their difference errs towards the past.
 	bound, isKnown := v.staleness()
 	isUpToDate := isKnown && now-bound >= presentedAt
 
-	// Judge again, because the messages that have advanced the bound may also have introduced the origin.
-	return isUpToDate && v.reach.Load().judge(versions) != isLacking
+	// Look again, because the messages that have advanced the bound may also have introduced the origin.
+	return isUpToDate && v.reach.Load().coverageOf(versions) != isLacking
 }
