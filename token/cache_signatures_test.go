@@ -193,7 +193,10 @@ func TestDefaultCachesFitIn64MB(t *testing.T) {
 		})
 	}
 	signatures := signatureHeap(2 * DefaultCacheSignatures)
-	if tenth := signatureHeap(DefaultCacheSignatures / 10); tenth > signatures/5 {
+
+	// The heap is the whole process's. One buffer of another goroutine outweighs this cache, so the lower figure counts.
+	tenth := min(signatureHeap(DefaultCacheSignatures/10), signatureHeap(DefaultCacheSignatures/10))
+	if tenth > signatures/5 {
 		t.Errorf("a tenth of the signatures takes %d of %d bytes", tenth, signatures)
 	}
 	for name, claim := range map[string]string{

@@ -68,10 +68,11 @@ func (pl Planner) checkListStart(t *Verified) error {
 
 	// A lookup without identifiers matches no record, so its verdict depends only on the time and the node's state.
 	verdictAt := func(issued rescind.Millis) rescind.Verdict { return checker.Check(rescind.Token{IssuedAt: issued}) }
-	if verdictAt(t.listedAt()) == rescind.Predated {
+	verdict := verdictAt(t.listedAt())
+	if verdict == rescind.Predated {
 		return pl.v.predatedError(t)
 	}
-	if verdictAt(t.listedAt()) == rescind.Unknown && verdictAt(rescind.MillisOf(t.at)) != rescind.Unknown {
+	if verdict == rescind.Unknown && verdictAt(rescind.MillisOf(t.at)) != rescind.Unknown {
 		// The node can judge new tokens, but still waits for an older list, which may have the logout of t.
 		return problem.RefuseVerdict(rescind.Unknown)
 	}
