@@ -2,6 +2,7 @@ package token
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 	"unsafe"
@@ -111,4 +112,17 @@ func TestCacheFollowsLiveTokens(t *testing.T) {
 			t.Fatal("a live token was forgotten although there is room")
 		}
 	}
+}
+
+func TestAHashCollisionDoesNotLendASignature(t *testing.T) {
+	v := newVerifier(t, nil, nil, hsIssuer())
+	genuine := signHS(hsHeader, payload(""))
+	must(v.Verify(genuine))
+
+	forged := genuine[:strings.LastIndex(genuine, ".")+1] + b64([]byte("forged"))
+	shard, hash := v.cache.Get().locate(forged)
+	shard.seen[hash] = v.cache.Get().get(genuine)
+
+	_, err := v.Verify(forged)
+	wantError(t, err, ErrSignature)
 }

@@ -28,7 +28,7 @@ func (v *Verifier) checkRevocation(signed *signedToken, opts *verifyOptions, now
 	switch {
 	case signed.mustRefresh(v.config.Checker):
 		return errRefreshForced
-	case v.names.IsPending() && !v.names.AdmitsToken():
+	case v.keeper.IsPending() && !v.keeper.AdmitsToken():
 		// The issuer settings are not known to match those that the list has recorded. The list may then hold this
 		// token's revocation under a name that was not looked up.
 		return VerdictError(rescind.Unknown)
@@ -122,6 +122,19 @@ func checkNames(c Checker, v *Verified) rescind.Verdict {
 		if verdict = checkers.Combine(verdict, v.verdictOf(c, &name.Token)); verdict == rescind.Revoked {
 			break
 		}
+	}
+	return verdict
+}
+
+// verdictOf asks c about t, which is one name of the token. This is where a check reaches the node.
+//
+// If the issuer repeats a jti, a logout stores a marker that looks like the revocation of that jti. verdictOf then
+// confirms the verdict with the names that tell the users apart; see logout_narrow.go.
+func (v *Verified) verdictOf(c Checker, t *rescind.Token) rescind.Verdict {
+	verdict := c.Check(*t)
+	if verdict == rescind.Revoked && v.narrow != nil {
+		verdict = rescind.Valid
+		v.expand(c, name{Token: *t}, func(n name) { verdict = checkers.Combine(verdict, c.Check(n.Token)) })
 	}
 	return verdict
 }

@@ -23,7 +23,6 @@ import (
 
 	"rescind"
 	"rescind/internal/base/duration"
-	"rescind/token/internal/checkers"
 	"rescind/token/internal/names"
 )
 
@@ -244,17 +243,6 @@ func (v *Verified) expand(c Checker, n name, visit func(name)) {
 		n.ID = ""
 	}
 	visit(n)
-}
-
-// verdictOf asks c about t, which is one name of the token. The marker of a narrowed jti looks like a revocation, so
-// verdictOf confirms the verdict Revoked with the narrow names.
-func (v *Verified) verdictOf(c Checker, t *rescind.Token) rescind.Verdict {
-	verdict := c.Check(*t)
-	if verdict == rescind.Revoked && v.narrow != nil {
-		verdict = rescind.Valid
-		v.expand(c, name{Token: *t}, func(n name) { verdict = checkers.Combine(verdict, c.Check(n.Token)) })
-	}
-	return verdict
 }
 
 // ByHolder returns what to store when the token's holder asks for r, which is a revocation that v has returned. Unlike

@@ -13,7 +13,6 @@ import (
 	"rescind/internal/base/duration"
 	"rescind/internal/base/problem"
 	"rescind/internal/base/secret"
-	"rescind/internal/tokens/sessiontoken"
 )
 
 // Planner works out which records a logout or a revocation needs, under which names and with which cutoff. It stores
@@ -115,14 +114,9 @@ func (v *Verifier) PlanLogout(req OwnLogout) LogoutPlan {
 	}
 	p.addStepsWithoutRow()
 
-	p.reportShortfall()
-	switch {
-	case p.succeeded:
+	p.Err = p.answer(req.Everywhere)
+	if p.succeeded {
 		p.spareForeign()
-	case req.Everywhere && p.expired != nil && p.foreignErr != nil:
-		p.Err = cmp.Or(p.Err, p.expired) // The client answers this 401 by refreshing and trying again.
-	default:
-		p.Err = cmp.Or(p.Err, p.foreignErr, p.refusal, errNoToken)
 	}
 
 	p.Ends = cmp.Or(p.Ends, rescind.ScopeJTI)
@@ -162,38 +156,6 @@ type logoutPlanner struct {
 type foreignToken struct {
 	raw      string
 	verified *Verified
-}
-
-// note records the result for one token. A 401 means that the token is invalid or has ended, so it becomes the answer
-// only if no other token succeeds. Any other error means that the token may stay valid, so it fails the logout.
-func (p *logoutPlanner) note(err error) {
-	switch {
-	case err == nil:
-		p.succeeded = true
-	case Status(err) == http.StatusUnauthorized:
-		p.refusal = cmp.Or(p.refusal, err)
-		if errors.Is(err, ErrExpired) {
-			p.expired = err
-		}
-	default:
-		p.Err = cmp.Or(p.Err, err)
-	}
-}
-
-// fallShort records answer as the reason why a token cannot log out everywhere. It returns a 401, so that note counts
-// the token neither as a success nor as a failure of the whole logout.
-func (p *logoutPlanner) fallShort(answer error) error {
-	p.shortfall = answer
-	return sessiontoken.ErrEnded
-}
-
-// reportShortfall makes p.shortfall the logout's error, unless the logout already has an error or another token ends
-// all of the user's tokens.
-func (p *logoutPlanner) reportShortfall() {
-	endsUser := func(step LogoutStep) bool { return step.Scope == rescind.ScopeSub && !step.limited }
-	if p.Err == nil && !slices.ContainsFunc(p.Steps, endsUser) {
-		p.Err = p.shortfall
-	}
 }
 
 // addToken adds the steps for one of OwnLogout.Tokens, and returns the result to pass to note.

@@ -5,8 +5,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-
-	"rescind/token/internal/strict"
 )
 
 var (
@@ -55,7 +53,7 @@ func (s Schemes) TokenOf(values []string) (string, error) {
 		return "", errBareToken
 	case !accepted:
 		return "", errNoBearer
-	case raw == "" || strict.ContainsAny(raw, " ,\t"):
+	case raw == "" || hasSeparator(raw):
 		return "", refuse(ErrRequest, "request", "the Authorization header does not hold exactly one token")
 	}
 	return raw, nil
@@ -147,4 +145,10 @@ func only(values []string) (string, error) {
 		return "", errNoToken
 	}
 	return values[0], nil
+}
+
+// hasSeparator reports whether raw has a space, a comma or a tab. strings.ContainsAny takes several times as long on a
+// whole token.
+func hasSeparator(raw string) bool {
+	return strings.Contains(raw, " ") || strings.Contains(raw, ",") || strings.Contains(raw, "\t")
 }

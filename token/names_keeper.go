@@ -16,7 +16,7 @@ import (
 
 // NameKeeper returns the verifier's Keeper, which prevents a change of an issuer's name or claim settings from making a
 // revoked token valid again. A guard and the server enable the Keeper. It is not for applications.
-func (v *Verifier) NameKeeper() *namekeeper.Keeper { return v.names }
+func (v *Verifier) NameKeeper() *namekeeper.Keeper { return v.keeper }
 
 // FilingEntry returns the settings of t that decide under which names its revocations are stored. The preset of t must
 // already be applied; see WithPreset. It is not for applications.
@@ -71,19 +71,19 @@ func (p presentIssuers) Entry(name string) (filing.Entry, bool) {
 // settleNames runs the Keeper's pending comparison before a token is parsed, because a guard without an issuer name may
 // adopt one from the list in that step. The error can be ignored here: checkRevocation asks the Keeper again.
 func (v *Verifier) settleNames() {
-	if v.names.IsPending() {
-		_ = v.names.Check(context.Background())
+	if v.keeper.IsPending() {
+		_ = v.keeper.Check(context.Background())
 	}
 }
 
 // noteIfProvesSettings notifies the Keeper of the first access or refresh token that matches the issuer's settings. The
 // Keeper waits for such a token before it records the settings, so that it does not record mistyped ones.
 func (v *Verifier) noteIfProvesSettings(signed *signedToken) {
-	if v.names.HasToken() {
+	if v.keeper.HasToken() {
 		return
 	}
 	if signed.meetsExpRule() && (signed.isAccessToken() || signed.Type == TypeRefresh) && signed.provesSettings() {
-		v.names.NoteToken()
+		v.keeper.NoteToken()
 	}
 }
 

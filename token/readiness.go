@@ -22,7 +22,7 @@ const refusalKeptFor = 5 * time.Minute
 // At startup, the configured issuers are compared with those recorded in the revocation list. Until they have passed
 // that comparison, Readiness may wait for the node's database, as a check does.
 func (v *Verifier) Readiness() readiness.State {
-	state := readiness.State{LacksKeys: v.lacksAllKeys(), Mismatch: v.names.Mismatch()}
+	state := readiness.State{LacksKeys: v.lacksAllKeys(), Mismatch: v.keeper.Mismatch()}
 	if refused := v.recentRefusal(); refused != nil {
 		state.Refusal = refused.Reason
 		if refused.Advice != "" {

@@ -56,7 +56,7 @@ func (v *Verifier) checkRefreshWindow(signed *signedToken, opts *verifyOptions, 
 	}
 
 	hasExpired := signed.claims.exp != 0 && now > signed.claims.exp.Add(v.config.Leeway)
-	if hasExpired && cmp.Or(signed.claims.issued, signed.claims.exp) < v.names.WindowSince(signed.issuer.Issuer) {
+	if hasExpired && cmp.Or(signed.claims.issued, signed.claims.exp) < v.keeper.WindowSince(signed.issuer.Issuer) {
 		return errExpired
 	}
 	return nil
@@ -65,5 +65,5 @@ func (v *Verifier) checkRefreshWindow(signed *signedToken, opts *verifyOptions, 
 // hasWindowElsewhere reports whether another program, or another release of this one, may refresh v after its exp.
 func (v *Verified) hasWindowElsewhere() bool {
 	lacksWindow := v.issuer.RefreshWindow == 0 && v.Type != TypeOneTime
-	return lacksWindow && v.verifier != nil && v.verifier.names.HasWindow(v.issuer.Issuer)
+	return lacksWindow && v.verifier != nil && v.verifier.keeper.HasWindow(v.issuer.Issuer)
 }
