@@ -187,7 +187,7 @@ func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() err
 			err = l.checkNotRetired(ctx, s, key, seq)
 		}
 		switch {
-		case errors.Is(err, errDuplicate):
+		case errors.Is(err, errIDReused):
 			l.counters.duplicates.Add(1)
 			id = newID()
 			return err

@@ -158,11 +158,11 @@ func (l *Log) compactOnce(ctx context.Context, s *stream, holding iter.Seq[resci
 		return context.Cause(ctx)
 	}
 	if last != nil {
-		switch err := l.holds(ctx, s, seq, last.Subject, last.Data); {
-		case errors.Is(err, errDuplicate): // A later compaction has purged the copy, or the stream has lost it.
-			return nil
+		switch state, err := l.stateOf(ctx, s, seq, last.Subject, last.Data); {
 		case err != nil:
 			return err
+		case state != messageIntact: // A later compaction has purged the copy, or the stream has lost it.
+			return nil
 		}
 	}
 	if current, _ := l.history.state(); current != age {

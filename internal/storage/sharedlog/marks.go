@@ -32,6 +32,7 @@ func (l *Log) mark(ctx context.Context, s *stream, n uint64) (seq uint64, err er
 		return 0, context.Cause(ctx)
 	}
 	defer func() { <-l.marking }()
+
 	age, last := l.history.lastMark()
 	m := &nats.Msg{Subject: s.markSubject(l.identity.Origin), Header: l.markHeaders(s, n), Data: l.sealMark(s, n)}
 	var opts []jetstream.PublishOpt
@@ -40,18 +41,20 @@ func (l *Log) mark(ctx context.Context, s *stream, n uint64) (seq uint64, err er
 	}
 	seq, err = l.send(ctx, s, m, opts...)
 	if wrongLast(err) {
-		err = l.holds(ctx, s, last.seq, m.Subject, last.sealed)
-		if errors.Is(err, errDuplicate) {
+		switch previous, err := l.stateOf(ctx, s, last.seq, m.Subject, last.sealed); {
+		case err != nil:
+			return 0, err
+		case previous != messageIntact:
 			l.lose(age, ErrLost)
 			return 0, ErrLost
 		}
-		if err == nil {
-			seq, err = l.send(ctx, s, &nats.Msg{Subject: m.Subject, Header: l.markHeaders(s, n), Data: m.Data})
-		}
+		// The stream has lost nothing, so publish the mark again without the condition.
+		seq, err = l.send(ctx, s, &nats.Msg{Subject: m.Subject, Header: l.markHeaders(s, n), Data: m.Data})
 	}
 	if err != nil {
 		return 0, err
 	}
+
 	l.history.marked(age, ownMark{seq, m.Data})
 	if n%marksKept == 0 {
 		l.removeMarks(ctx, s, m.Subject, seq)
@@ -85,14 +88,14 @@ func (l *Log) removeMarks(ctx context.Context, s *stream, subject string, seq ui
 // writeMarks publishes a mark every Config.MarkEvery until ctx ends. So even an idle node notices within a few seconds
 // that the stream is not writable.
 func (l *Log) writeMarks(ctx context.Context) {
-	every := time.NewTicker(l.cfg.MarkEvery)
-	defer every.Stop()
-	well := l.cfg.Steady()
+	ticker := time.NewTicker(l.cfg.MarkEvery)
+	defer ticker.Stop()
+	lastSuccess := l.cfg.Steady()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-every.C:
+		case <-ticker.C:
 		}
 		s, now := l.stream.Load(), l.cfg.Steady()
 		_, err := l.mark(ctx, s, l.reader.sending(now))
@@ -100,7 +103,7 @@ func (l *Log) writeMarks(ctx context.Context) {
 			err = l.giveNotice(ctx, s)
 		}
 		if err == nil {
-			well = now
+			lastSuccess = now
 			l.trouble.set(&l.trouble.rest, nil)
 			continue
 		}
@@ -108,7 +111,7 @@ func (l *Log) writeMarks(ctx context.Context) {
 			err = ErrReplaced
 		}
 		if ctx.Err() == nil {
-			l.trouble.report(&l.trouble.rest, err, l.cfg.Steady()-well)
+			l.trouble.report(&l.trouble.rest, err, l.cfg.Steady()-lastSuccess)
 		}
 	}
 }
@@ -121,12 +124,12 @@ func (l *Log) replaced(ctx context.Context, s *stream) bool {
 	if err != nil {
 		return errors.Is(err, jetstream.ErrStreamNotFound)
 	}
-	now, err := l.check(found)
-	return err != nil || now.prefix != s.prefix
+	current, err := l.check(found)
+	return err != nil || current.prefix != s.prefix
 }
 
-// idOf parses the stream ID, which appears in the stream's subjects as 16 hexadecimal digits.
-func idOf(text string) (id uint64, ok bool) {
+// parseStreamID parses the stream ID, which appears in the stream's subjects as 16 hexadecimal digits.
+func parseStreamID(text string) (id uint64, ok bool) {
 	b, err := hex.DecodeString(text)
 	if err != nil || len(b) != 8 {
 		return 0, false

@@ -13,9 +13,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// errDuplicate means that the stream reported a duplicate message ID, but does not hold the message that this node
-// sent.
-var errDuplicate = errors.New("another client wrote to the stream of revocations with one of this node's message IDs")
+// errIDReused means that the stream reported a duplicate message ID, but does not hold the message that this node sent.
+var errIDReused = errors.New("another client wrote to the stream of revocations with one of this node's message IDs")
 
 // newID returns an unguessable message ID. Once the message is published, any subscriber can see the ID and reuse it
 // for junk; send guards against that.
@@ -35,8 +34,13 @@ func (l *Log) send(ctx context.Context, s *stream, m *nats.Msg, opts ...jetstrea
 		return 0, err
 	}
 	if ack.Duplicate {
-		if err := l.holds(ctx, s, ack.Sequence, m.Subject, m.Data); err != nil {
+		switch state, err := l.stateOf(ctx, s, ack.Sequence, m.Subject, m.Data); {
+		case err != nil:
 			return 0, err
+		case state == messageMissing:
+			return 0, fmt.Errorf("%w: message %d is gone", errIDReused, ack.Sequence)
+		case state == messageDiffers:
+			return 0, errIDReused
 		}
 		return ack.Sequence, nil
 	}
@@ -60,21 +64,30 @@ func (l *Log) publish(ctx context.Context, m *nats.Msg, opts ...jetstream.Publis
 	return ack, err
 }
 
-// holds returns nil if the stream's message seq has the given subject and data. It returns errDuplicate if the message
-// is missing or different.
-func (l *Log) holds(ctx context.Context, s *stream, seq uint64, subject string, data []byte) error {
+// messageState says what the stream holds at the sequence number where a message is expected.
+type messageState uint8
+
+const (
+	messageUnknown messageState = iota // the request failed
+	messageIntact                      // the expected message
+	messageMissing                     // no message
+	messageDiffers                     // another message
+)
+
+// stateOf compares the stream's message seq with the expected subject and data.
+func (l *Log) stateOf(ctx context.Context, s *stream, seq uint64, subject string, data []byte) (messageState, error) {
 	ctx, cancel := l.attempt(ctx, "STREAM.MSG.GET")
 	defer cancel()
 	found, err := s.GetMsg(ctx, seq)
 	switch {
 	case errors.Is(err, jetstream.ErrMsgNotFound):
-		return fmt.Errorf("%w: message %d is gone", errDuplicate, seq)
+		return messageMissing, nil
 	case err != nil:
-		return fmt.Errorf("ask for message %d: %w", seq, l.cause(ctx, err))
+		return messageUnknown, fmt.Errorf("ask for message %d: %w", seq, l.cause(ctx, err))
 	case found.Subject != subject || !bytes.Equal(found.Data, data):
-		return errDuplicate
+		return messageDiffers, nil
 	}
-	return nil
+	return messageIntact, nil
 }
 
 // wrongLast reports whether the stream refused a conditional publish because the subject's last sequence number was not

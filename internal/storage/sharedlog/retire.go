@@ -149,7 +149,8 @@ func (l *Log) keepNotice(ctx context.Context, s *stream) error {
 	if last == nil {
 		return nil
 	}
-	if err := l.holds(ctx, s, last.seq, s.prefix+noticeSubject, last.sealed); !errors.Is(err, errDuplicate) {
+	state, err := l.stateOf(ctx, s, last.seq, s.prefix+noticeSubject, last.sealed)
+	if err != nil || state == messageIntact {
 		return err
 	}
 	l.log.Error("the notice of retired keys is missing from the stream of revocations and is being rewritten; nodes "+

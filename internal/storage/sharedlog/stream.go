@@ -199,7 +199,7 @@ func (l *Log) check(found jetstream.Stream) (*stream, error) {
 		text, after := strings.CutSuffix(subjects[0], ".>")
 		text, before := strings.CutPrefix(text, l.subjects())
 		s.prefix = strings.TrimSuffix(subjects[0], ">")
-		s.id, fits = idOf(text)
+		s.id, fits = parseStreamID(text)
 		fits = fits && after && before
 	}
 	if !fits {
