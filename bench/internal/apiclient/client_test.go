@@ -91,7 +91,7 @@ func writing(status int, body string) http.Handler {
 	})
 }
 
-func TestAnUnfitAPIIsExplained(t *testing.T) {
+func TestAnIncompatibleAPIIsExplained(t *testing.T) {
 	toLoginPage := http.RedirectHandler("/sign-in?token="+secret, http.StatusFound)
 	endless := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		for _, err := w.Write(nil); err == nil; {
