@@ -70,15 +70,15 @@ func (r *Reader) Events(e ssf.Event) (m Events, err error) {
 	for _, name := range slices.Sorted(maps.Keys(c.Events)) {
 		kind, known := eventTypes[name]
 		if !known {
-			m.Ignored = append(m.Ignored, IgnoredEvent{"another type", "the event type is unknown"})
+			m.Ignored = append(m.Ignored, IgnoredEvent{Type: "another type", Why: "the event type is unknown"})
 			continue // whatever its form
 		}
 		if !r.settings[verified.Token.Issuer].EventsSuspend {
-			kind.decides = logout.Revoke
+			kind.accountAction = nil
 		}
 		endsNone := kind.ends == endsNothing || kind.ends == endsRenamed && !r.emailIsSubject
-		if endsNone && kind.decides == logout.Revoke {
-			m.Ignored = append(m.Ignored, IgnoredEvent{name, kind.why})
+		if endsNone && kind.accountAction == nil {
+			m.Ignored = append(m.Ignored, IgnoredEvent{Type: name, Why: kind.whyIgnored})
 			continue
 		}
 		var event securityEvent
@@ -162,8 +162,8 @@ func (r *Reader) act(m *Events, verified *token.Verified, kind eventType, event 
 	}
 	names, err := r.named(sender, event.Subject)
 	for _, n := range names {
-		if kind.decides != logout.Revoke && n.subject.ID != "" {
-			m.accounts = append(m.accounts, newAccountEvent(kind.decides, n.subject, at, verified))
+		if kind.accountAction != nil && n.subject.ID != "" {
+			m.accounts = append(m.accounts, newAccountEvent(*kind.accountAction, n.subject, at, verified))
 		}
 		if kind.ends == endsNothing {
 			continue

@@ -2,25 +2,28 @@ package provider
 
 import "rescind/internal/logout"
 
-// The type what lists the things that an event can end.
-type what uint8
+// eventEffect says which tokens an event revokes.
+type eventEffect uint8
 
 const (
-	endsNothing what = iota
-	endsSession      // the session, if the subject names one; else everything of the subject
-	endsSubject      // everything of the subject; a single token, if it names one
-	endsRenamed      // all tokens of the subject, if its email address is its sub
-	endsStream       // no token; the transmitter reports that it stops or resumes its stream
+	endsNothing eventEffect = iota
+	endsSession       // the session, if the subject names one; else everything of the subject
+	endsSubject       // everything of the subject; a single token, if it names one
+	endsRenamed       // all tokens of the subject, if its email address is its sub
+	endsStream        // no token; the transmitter reports that it stops or resumes its stream
 )
 
-// eventType says what the node does about events of one type, or why it ignores them.
+// eventType says what the node does about events of one type.
 type eventType struct {
-	ends what
-	why  string
+	ends eventEffect
 
-	// decides is the event's further action if Settings.EventsSuspend is set. The value logout.Revoke means that the
-	// event has no further action.
-	decides logout.Action
+	// accountAction suspends or reinstates the subject if the issuer has Settings.EventsSuspend. It is nil if the event
+	// does neither.
+	accountAction *logout.Action
+
+	// whyIgnored is the reason that the node reports when it ignores the event. A type that acts only under a certain
+	// setting has one too, for the case that the setting is off.
+	whyIgnored string
 }
 
 const (
@@ -30,47 +33,60 @@ const (
 	oauthEvents = "https://schemas.openid.net/secevent/oauth/event-type/" // Google's Cross-Account Protection
 )
 
-// eventTypes are all that CAEP 1.0, RISC 1.0 and SSF 1.0 define, and those of Google. Each has
-// a row in docs/server/security-events.md.
-var eventTypes = map[string]eventType{
-	caep + "session-revoked":   {ends: endsSession},
-	caep + "credential-change": {ends: endsSubject},
-	caep + "token-claims-change": {why: "the token still belongs to its holder, and the next token has " +
-		"the new claims"},
-	caep + "assurance-level-change":   {why: "routes that need an assurance level can require the acr claim"},
-	caep + "device-compliance-change": {why: "tokens do not identify the device"},
-	caep + "session-established":      {why: "the event reports the start of a session"},
-	caep + "session-presented":        {why: "the event reports the use of a session"},
-	caep + "risk-level-change":        {why: "the provider sends session-revoked for sessions that it stops trusting"},
+// Several event types share these reasons for being ignored.
+const (
+	subIsUnchanged   = "tokens identify the account by sub, which does not change"
+	onlyAboutOptOut  = "the event only reports whether more events about the account will follow"
+	ownerIsUnchanged = "the account still belongs to its owner"
+)
 
-	risc + "account-disabled":                   {ends: endsSubject, decides: logout.Suspend},
+// eventTypes holds all types that CAEP 1.0, RISC 1.0 and SSF 1.0 define, and those of Google. Each has a row in
+// docs/server/security-events.md.
+var eventTypes = map[string]eventType{
+	// The node always acts on these events.
+	caep + "session-revoked":                    {ends: endsSession},
+	caep + "credential-change":                  {ends: endsSubject},
+	risc + "account-disabled":                   {ends: endsSubject, accountAction: new(logout.Suspend)},
 	risc + "account-purged":                     {ends: endsSubject},
 	risc + "account-credential-change-required": {ends: endsSubject},
 	risc + "credential-compromise":              {ends: endsSubject},
 	risc + "sessions-revoked":                   {ends: endsSubject},
-	risc + "account-enabled": {decides: logout.Reinstate, why: "the issuer does not have events-suspend, " +
-		"and a new login yields tokens that are not revoked"},
-	risc + "identifier-changed": {ends: endsRenamed, why: "tokens identify the account by sub, which " +
-		"does not change"},
-	risc + "identifier-recycled": {ends: endsRenamed, why: "tokens identify the account by sub, which " +
-		"does not change"},
-	risc + "opt-in": {why: "the event only reports whether more events about the " +
-		"account will follow"},
-	risc + "opt-out-initiated": {why: "the event only reports whether more events about the " +
-		"account will follow"},
-	risc + "opt-out-cancelled": {why: "the event only reports whether more events about the " +
-		"account will follow"},
-	risc + "opt-out-effective": {why: "the event only reports whether more events about the " +
-		"account will follow"},
-	risc + "recovery-activated":           {why: "the account still belongs to its owner"},
-	risc + "recovery-information-changed": {why: "the account still belongs to its owner"},
+	oauthEvents + "tokens-revoked":              {ends: endsSubject},
+	stream + "stream-updated":                   {ends: endsStream},
 
-	stream + "verification":   {why: "the event only tests the stream"},
-	stream + "stream-updated": {ends: endsStream},
+	// The node acts on this event only if the issuer has Settings.EventsSuspend.
+	risc + "account-enabled": {
+		accountAction: new(logout.Reinstate),
+		whyIgnored:    "the issuer does not have events-suspend, and a new login yields tokens that are not revoked",
+	},
 
-	oauthEvents + "tokens-revoked": {ends: endsSubject},
-	oauthEvents + "token-revoked": {why: "the event identifies a refresh token by a digest that access tokens " +
-		"do not carry"},
+	// The node acts on these events only if a subject's email address is its sub.
+	risc + "identifier-changed":  {ends: endsRenamed, whyIgnored: subIsUnchanged},
+	risc + "identifier-recycled": {ends: endsRenamed, whyIgnored: subIsUnchanged},
+
+	// The node always ignores the remaining events.
+	caep + "token-claims-change": {
+		whyIgnored: "the token still belongs to its holder, and the next token has the new claims",
+	},
+	caep + "risk-level-change": {
+		whyIgnored: "the provider sends session-revoked for sessions that it stops trusting",
+	},
+	caep + "assurance-level-change":   {whyIgnored: "routes that need an assurance level can require the acr claim"},
+	caep + "device-compliance-change": {whyIgnored: "tokens do not identify the device"},
+	caep + "session-established":      {whyIgnored: "the event reports the start of a session"},
+	caep + "session-presented":        {whyIgnored: "the event reports the use of a session"},
+
+	risc + "opt-in":                       {whyIgnored: onlyAboutOptOut},
+	risc + "opt-out-initiated":            {whyIgnored: onlyAboutOptOut},
+	risc + "opt-out-cancelled":            {whyIgnored: onlyAboutOptOut},
+	risc + "opt-out-effective":            {whyIgnored: onlyAboutOptOut},
+	risc + "recovery-activated":           {whyIgnored: ownerIsUnchanged},
+	risc + "recovery-information-changed": {whyIgnored: ownerIsUnchanged},
+
+	stream + "verification": {whyIgnored: "the event only tests the stream"},
+	oauthEvents + "token-revoked": {
+		whyIgnored: "the event identifies a refresh token by a digest that access tokens do not carry",
+	},
 }
 
 // EventTypes returns the known event types, and for each whether it can cause a revocation.
