@@ -42,7 +42,7 @@ var all = []fault{
 		for i := range nodes + 1 {
 			how, err := r.Network.Slow(i)
 			r.Must(err)
-			r.how = how
+			r.variant = how
 		}
 		r.wait(6 * time.Second)
 	}},
@@ -139,7 +139,7 @@ func (r *run) natsDiskFull() {
 // oneOf chooses a node, and notes it for the log.
 func (r *run) oneOf(hosts ...int) int {
 	i := hosts[r.rand.IntN(len(hosts))]
-	r.how = fmt.Sprintf("(n%d)", i)
+	r.variant = fmt.Sprintf("(n%d)", i)
 	return i
 }
 

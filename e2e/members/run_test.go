@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"flag"
-	"fmt"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/cmd/node/e2e/internal/judge"
 	"rescind/cmd/node/e2e/internal/site"
 )
 
@@ -26,10 +24,10 @@ var (
 
 // kind is a way to run a cluster, with the promise that it makes.
 type kind struct {
-	flags     []string      // of its members
+	flags     []string      // the command-line flags of each member
 	fresh     time.Duration // the staleness below which a node has recovered
-	majority  bool          // its bound covers only what a majority has acknowledged
-	sharedLog bool          // NATS has the only disk
+	majority  bool          // The staleness bound covers only what a majority has acknowledged.
+	sharedLog bool          // The members have no disk, and store their records in NATS.
 }
 
 var kinds = map[string]kind{
@@ -61,11 +59,14 @@ type run struct {
 	*deployment
 	client *client
 	rand   *rand.Rand
-	how    string // of the last fault, where there are several ways
 
-	faults  int            // how many were made
-	lasted  time.Duration  // until the site had recovered from the last one
-	samples map[int]series // of the spared nodes
+	// variant describes the current fault in the log, if that fault can be injected in several ways.
+	variant string
+
+	faults  int            // the number of faults injected so far
+	lasted  time.Duration  // the time from the start until the site recovered from the latest fault
+	samples map[int]series // the resource usage of sparedMember and sparedRelay, by node
+	summary *summary       // nil until the run is judged
 }
 
 // TestFaults injects one fault after another into each kind of site, and judges all that a client sees.
@@ -96,12 +97,12 @@ func runSite(t *testing.T, name string) {
 		l = gentleLoad
 	}
 	r := &run{rand: rand.New(rand.NewPCG(*seed, 0)), samples: map[int]series{}}
-	var row string
-	t.Cleanup(func() { r.report(row) }) // the first cleanup runs last, when the processes have ended
+	t.Cleanup(r.report) // The first cleanup runs last, when the processes have ended and their CPU time is known.
 	r.deployment = newDeployment(t, k)
 	r.client = newClient(r.deployment, l)
 	r.healed(r.client)
-	defer func() { row = r.summarize(name) }() // hours of answers are worth a report even if the run breaks off
+
+	defer r.judgeRun(name) // Hours of answers are worth judging even if t.Fatal ends the run early.
 	r.makeFaults()
 	r.wait(10 * time.Second) // the last revocations must spread, also those that no bound covers
 	r.healed(r.client)
@@ -132,7 +133,7 @@ func (r *run) makeFaults() {
 // inflict injects a fault, lets the site recover, and audits the tokens that are due.
 func (r *run) inflict(f fault) {
 	began := r.client.now()
-	r.how = ""
+	r.variant = ""
 	r.faults++
 	r.T.Logf("%4.0f s  %s", began.Seconds(), f.name)
 	f.do(r)
@@ -141,12 +142,12 @@ func (r *run) inflict(f fault) {
 	r.healed(r.client)
 	r.lasted = r.client.now()
 	r.T.Logf("        %.1f s, recovered after %.1f s %s",
-		(ended - began).Seconds(), (r.lasted - ended).Seconds(), r.how)
+		(ended - began).Seconds(), (r.lasted - ended).Seconds(), r.variant)
 	r.client.audit(r.client.due())
 }
 
-// summarize fails the test for each violation and gap, and returns the row of the run without its last cell.
-func (r *run) summarize(name string) string {
+// judgeRun fails the test for each violation, gap in coverage and resource leak. It sets r.summary.
+func (r *run) judgeRun(kindName string) {
 	tally := r.Judge.Tally()
 	coverage := r.client.coverage
 	r.T.Logf("%+v", tally)
@@ -155,23 +156,31 @@ func (r *run) summarize(name string) string {
 	for _, gap := range coverage.gaps() {
 		r.T.Error(gap)
 	}
-	return fmt.Sprintf("| %s | %d | %.2f | %d | %d | %d | %d | %d | %d | %s | %s |",
-		name, *seed, r.lasted.Hours(), r.faults, sum(coverage.acked), tally.Answers,
-		tally.Violations[judge.Lost], tally.Violations[judge.Passes], tally.Violations[judge.Wrong],
-		r.judgeResources(sparedMember), r.judgeResources(sparedRelay))
-}
 
-// warmUp is the first half of the run, in which bounded buffers fill, and at least the time until records expire
-// as fast as they come. A node without a disk forgets nothing in its first hour.
-func (r *run) warmUp() time.Duration {
-	piling := *lifetime + rescind.RetentionMargin
-	if r.kind.sharedLog {
-		piling = max(piling, time.Hour)
+	r.summary = &summary{
+		kind:           kindName,
+		seed:           *seed,
+		lasted:         r.lasted,
+		faults:         r.faults,
+		acknowledged:   sum(coverage.acked),
+		tally:          tally,
+		memberGrowth:   r.judgeResources(sparedMember),
+		followerGrowth: r.judgeResources(sparedRelay),
 	}
-	return max(r.lasted/2, piling+5*time.Minute) // for the first blackout, the sweep and the collector
 }
 
-// judgeResources fails the test if node i leaks, and returns its slopes.
+// warmUp returns how long a node's resource usage may grow without being a leak. That is the first half of the run, in
+// which bounded buffers fill, and at least the time until records expire as fast as they arrive. A node without a disk
+// keeps all records for its first hour.
+func (r *run) warmUp() time.Duration {
+	untilSteady := *lifetime + rescind.RetentionMargin
+	if r.kind.sharedLog {
+		untilSteady = max(untilSteady, time.Hour)
+	}
+	return max(r.lasted/2, untilSteady+5*time.Minute) // for the first blackout, the sweep and the collector
+}
+
+// judgeResources fails the test if node i leaks, and describes how fast its resource usage grows.
 func (r *run) judgeResources(i int) string {
 	s, note := r.samples[i].since(r.warmUp()), ""
 	if len(s) < fewestSamples {
@@ -187,18 +196,11 @@ func (r *run) judgeResources(i int) string {
 	return s.slopes() + note
 }
 
-const rowHead = "| kind | seed | hours | faults | revocations acknowledged | checks | lost | understated | wrong " +
-	"| member, per hour | follower, per hour | result |"
-
-// report logs the row. It ends with the result, since a run that broke off may have counted three zeros.
-func (r *run) report(row string) {
-	if row == "" {
+// report logs the CPU usage and the summary. It logs nothing if the site did not start.
+func (r *run) report() {
+	if r.summary == nil {
 		return
 	}
-	result := "passed"
-	if r.T.Failed() {
-		result = "failed"
-	}
-	r.T.Logf("the nodes and NATS used %.1f %% of a core\n%s\n%s %s |",
-		100*float64(r.cpuTime())/float64(r.client.now()), rowHead, row, result)
+	cpuPercent := 100 * float64(r.cpuTime()) / float64(r.client.now())
+	r.T.Logf("the nodes and NATS used %.1f %% of a core\n%s", cpuPercent, r.summary.table(r.T.Failed()))
 }

@@ -199,7 +199,8 @@ func saying(answer []byte) func(net.Conn) {
 
 // A response of 20 MiB from a seed's address is rejected by the memory limit.
 func TestAttackHugeAnswer(t *testing.T) {
-	a, seed := startGossip(t, 1, nil), impostor(t, saying(answerOf(make([]byte, 20<<20-emptyEncrypted))))
+	hugeAnswer := unlabelledStreamOf(make([]byte, 20<<20-emptyEncrypted))
+	a, seed := startGossip(t, 1, nil), impostor(t, saying(hugeAnswer))
 	_, err := a.present.Load().list.Join([]string{seed})
 	if err == nil || !strings.Contains(err.Error(), errMemoryLimit.Error()) { // Memberlist does not wrap errors.
 		t.Errorf("the error is %v", err)

@@ -15,29 +15,57 @@ import (
 	"time"
 )
 
-var (
-	prodLabel = []byte("\xf4\x04prod")
-	elsewhere = netip.MustParseAddrPort("127.0.0.1:9")
+// These bytes belong to memberlist's wire format. memberlist_envelope.go shows the layout of the envelope.
+const (
+	labelType       = 244 // the first byte of a label; the length of the cluster's name and the name follow
+	pingType        = 0   // the first byte of an unencrypted ping
+	userMessageType = 8   // the first byte of a message that memberlist passes to its delegate
+	unpaddedVersion = 1   // the version of the encryption that members use
 
-	// badlyPadded is a message for the delegate whose last byte, read as a padding length, exceeds its size.
-	badlyPadded = slices.Concat([]byte{8, frameData}, bytes.Repeat([]byte{255}, 20))
+	// streamVersionOffset is the offset of the version in a stream, not counting the label.
+	streamVersionOffset = streamEnvelope - 1
 )
 
-// encrypted returns content as memberlist encrypts it under testKey.
+// prodName is the name of the tests' cluster. Memberlist authenticates it with each encrypted message.
+const prodName = "prod"
+
+var (
+	prodLabel = append([]byte{labelType, byte(len(prodName))}, prodName...)
+
+	// elsewhere is the source address of the packets that tests pass directly to a transport.
+	elsewhere = netip.MustParseAddrPort("127.0.0.1:9")
+
+	// badlyPadded is a message whose last byte, read as the length of its padding, exceeds the message's size.
+	badlyPadded        = userMessage(badlyPaddedPayload)
+	badlyPaddedPayload = bytes.Repeat([]byte{255}, 20)
+)
+
+// userMessage returns the plaintext that makes a member deliver payload to its handler.
+func userMessage(payload []byte) []byte {
+	return slices.Concat([]byte{userMessageType, frameData}, payload)
+}
+
+// encrypted returns content as memberlist encrypts it under testKey: the version, the nonce and the ciphertext.
 func encrypted(content, authenticated []byte) []byte {
 	block, _ := aes.NewCipher(testKey)
 	gcm, _ := cipher.NewGCMWithRandomNonce(block)
-	return gcm.Seal([]byte{1}, nil, content, authenticated)
+	return gcm.Seal([]byte{unpaddedVersion}, nil, content, authenticated)
 }
 
+// packetOf returns an encrypted packet with its label.
 func packetOf(content []byte) []byte {
-	return slices.Concat(prodLabel, encrypted(content, []byte("prod")))
+	return slices.Concat(prodLabel, encrypted(content, []byte(prodName)))
 }
 
-// answerOf returns a stream without its label.
-func answerOf(content []byte) []byte {
+// unlabelledStreamOf returns an encrypted stream without a label, which is the form of a response.
+func unlabelledStreamOf(content []byte) []byte {
 	head := binary.BigEndian.AppendUint32([]byte{encryptedStream}, uint32(emptyEncrypted+len(content)))
-	return slices.Concat(head, encrypted(content, slices.Concat(head, []byte("prod"))))
+	return slices.Concat(head, encrypted(content, slices.Concat(head, []byte(prodName))))
+}
+
+// labelledStreamOf returns an encrypted stream with its label, which is the form of a request.
+func labelledStreamOf(content []byte) []byte {
+	return slices.Concat(prodLabel, unlabelledStreamOf(content))
 }
 
 // ask sends a stream as an unauthenticated client, and returns the response.
@@ -54,28 +82,29 @@ func ask(t *testing.T, to *Memberlist, stream []byte) []byte {
 	return answer
 }
 
-// Each of these inputs would crash memberlist. Only the last one needs the key.
+// Each of these inputs would crash memberlist. Only the stream without content needs the key.
 func TestAttackAlteredEnvelope(t *testing.T) {
 	for name, attack := range map[string]func(*testing.T, peerNode){
 		"its own complaint, sent back": func(t *testing.T, a peerNode) {
-			complaint := ask(t, a.Memberlist, slices.Concat(prodLabel, []byte{0}))
-			complaint[streamEnvelope-1] = paddedVersion
+			// A member responds to an unencrypted request with an encrypted error message.
+			complaint := ask(t, a.Memberlist, slices.Concat(prodLabel, []byte{pingType}))
+			complaint[streamVersionOffset] = paddedVersion
 			ask(t, a.Memberlist, slices.Concat(prodLabel, complaint))
 		},
 		"a recorded packet": func(t *testing.T, a peerNode) {
 			packet := packetOf(badlyPadded)
 			a.transport.packet(packet, elsewhere)
-			a.in.await(t, badlyPadded[2:])
+			a.in.await(t, badlyPaddedPayload)
 			packet[len(prodLabel)] = paddedVersion
 			a.transport.packet(packet, elsewhere)
 		},
 		"the answer of a seed": func(t *testing.T, a peerNode) {
-			answer := answerOf(badlyPadded)
-			answer[streamEnvelope-1] = paddedVersion
+			answer := unlabelledStreamOf(badlyPadded)
+			answer[streamVersionOffset] = paddedVersion
 			a.present.Load().list.Join([]string{impostor(t, saying(answer))})
 		},
 		"a stream without content": func(t *testing.T, a peerNode) {
-			ask(t, a.Memberlist, slices.Concat(prodLabel, answerOf(nil)))
+			ask(t, a.Memberlist, labelledStreamOf(nil))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -97,11 +126,13 @@ type readerConn struct {
 
 func (c readerConn) Read(p []byte) (int, error) { return c.Reader.Read(p) }
 
+// The filter finds an altered version wherever the reads split the stream, and passes an intact stream unchanged.
 func TestEnvelopeInPieces(t *testing.T) {
-	e := newEnvelopes("prod", new(counters))
-	stream, version := slices.Concat(prodLabel, answerOf(badlyPadded)), len(prodLabel)+streamEnvelope-1
+	e := newEnvelopes(prodName, new(counters))
+	stream := labelledStreamOf(badlyPadded)
+	versionOffset := len(prodLabel) + streamVersionOffset
 	altered := bytes.Clone(stream)
-	altered[version] = paddedVersion
+	altered[versionOffset] = paddedVersion
 	for cut := range stream {
 		read := func(b []byte) net.Conn {
 			pieces := io.MultiReader(bytes.NewReader(b[:cut]), iotest.OneByteReader(bytes.NewReader(b[cut:])))
@@ -112,7 +143,7 @@ func TestEnvelopeInPieces(t *testing.T) {
 		}
 		conn := read(altered)
 		got, _ := io.ReadAll(conn)
-		if _, err := conn.Read(make([]byte, 1)); len(got) > version || !errors.Is(err, errEnvelope) {
+		if _, err := conn.Read(make([]byte, 1)); len(got) > versionOffset || !errors.Is(err, errEnvelope) {
 			t.Errorf("cut at %d, %d bytes of the altered stream came, and then: %v", cut, len(got), err)
 		}
 	}
@@ -122,12 +153,17 @@ func TestEnvelopeInPieces(t *testing.T) {
 // deliver nothing but the recorded messages, and must keep running.
 func FuzzAlteredGossip(f *testing.F) {
 	for at := range uint8(len(prodLabel) + streamEnvelope + 1) {
-		f.Add(at, []byte{1}, uint8(0), []byte(nil))
+		f.Add(at, []byte{1}, uint8(0), []byte(nil)) // Flip one bit in each byte of the label and the envelope.
 	}
 	m := startFuzzed(f, testKey)
-	packet, stream := packetOf(badlyPadded), slices.Concat(prodLabel, answerOf(badlyPadded))
-	mark := packetOf([]byte{8, frameData, 'm'})
+	packet, stream := packetOf(badlyPadded), labelledStreamOf(badlyPadded)
+
+	// The member delivers packets in order, so the sentinel's arrival shows that it has handled the altered packet.
+	const sentinel = "m"
+	sentinelPacket := packetOf(userMessage([]byte(sentinel)))
+
 	f.Fuzz(func(t *testing.T, at uint8, flips []byte, cut uint8, more []byte) {
+		// alter drops the last cut bytes, appends more, and XORs flips into the bytes from offset at.
 		alter := func(recorded []byte) []byte {
 			b := slices.Concat(recorded[:max(1, len(recorded)-int(cut))], more)
 			for i, flip := range flips {
@@ -141,17 +177,18 @@ func FuzzAlteredGossip(f *testing.F) {
 		if s := alter(stream); s[0] != dataMark {
 			m.stream(s)
 		}
-		m.transport.packet(mark, elsewhere)
+		m.transport.packet(sentinelPacket, elsewhere)
 		for end := time.After(time.Minute); ; {
 			select {
 			case msg := <-m.got:
-				if string(msg) == "m" {
+				if string(msg) == sentinel {
 					return
-				} else if !bytes.Equal(msg, badlyPadded[2:]) {
+				}
+				if !bytes.Equal(msg, badlyPaddedPayload) {
 					t.Fatalf("%x was delivered", msg)
 				}
 			case <-end:
-				t.Fatal("what comes behind it is not delivered")
+				t.Fatal("the packet after the altered messages was not delivered")
 			}
 		}
 	})

@@ -22,39 +22,57 @@ func (r *running) reports(kind cluster.ReasonKind) bool {
 
 var shortLived = guard.Config{Secret: app.Secret, Lifetime: time.Minute}
 
-// endLongTokens ends, in each way, a token that lives for an hour. It returns a function that requires a replica to
-// refuse those tokens until they expire.
+// endLongTokens revokes three tokens that live for an hour: one by its user, one by its session and one directly. It
+// returns a function that requires a replica to refuse those tokens until they expire.
 func (r *running) endLongTokens(t *testing.T) (expectEnded func(*running)) {
 	t.Helper()
 	ctx, expiry := t.Context(), time.Now().Add(time.Hour)
-	sign := func(user string, exp time.Time) string {
+
+	// Each user has one session, whose ID is the user's name.
+	type login struct{ user, token string }
+	logIn := func(user string, exp time.Time) login {
 		claims := jwt.MapClaims{"sub": user, "sid": user, "iat": time.Now().Unix(), "exp": exp.Unix()}
-		return must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(app.Secret))
+		return login{user: user, token: signWith(app.Secret, claims)}
 	}
-	ended := map[string]string{}
-	for _, user := range []string{"password", "session", "itself"} {
-		ended[user] = sign(user, expiry)
-	}
+	endedByUser := logIn("ada", expiry)
+	endedBySession := logIn("bob", expiry)
+	endedDirectly := logIn("eve", expiry)
+
 	err := fixtures.UntilConfirmed(func() error {
-		return errors.Join(r.LogoutUser(ctx, "password"), r.LogoutToken(ctx, ended["itself"]),
-			r.LogoutToken(ctx, sign("session", time.Now().Add(shortLived.Lifetime/2))))
+		shortInSameSession := logIn(endedBySession.user, time.Now().Add(shortLived.Lifetime/2))
+		return errors.Join(
+			r.LogoutUser(ctx, endedByUser.user),
+			r.LogoutToken(ctx, endedDirectly.token),
+			r.LogoutToken(ctx, shortInSameSession.token),
+		)
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return func(at *running) {
+
+	return func(replica *running) {
 		t.Helper()
-		for user, raw := range ended {
-			at.expect(t, raw, rescind.ErrRevoked)
-			var until rescind.Millis
-			for _, f := range at.node.(nodeapi.Explainer).Explain(rescind.Token{Issuer: "app", Subject: user, Session: user}) {
-				until = max(until, f.Record.ExpiresAt)
-			}
-			if until.Time().Before(expiry) {
-				t.Errorf("%s: the token outlives its revocation by %v", user, expiry.Sub(until.Time()))
+		for _, ended := range []login{endedByUser, endedBySession, endedDirectly} {
+			replica.expect(t, ended.token, rescind.ErrRevoked)
+			until := replica.revokedUntil(rescind.Token{Issuer: "app", Subject: ended.user, Session: ended.user})
+			if until.Before(expiry) {
+				t.Errorf("the token of %s outlives its revocation by %v", ended.user, expiry.Sub(until))
 			}
 		}
 	}
+}
+
+// revokedUntil returns when the last record that applies to the token expires.
+func (r *running) revokedUntil(tok rescind.Token) time.Time {
+	var until rescind.Millis
+	for _, finding := range r.node.(nodeapi.Explainer).Explain(tok) {
+		until = max(until, finding.Record.ExpiresAt)
+	}
+	return until.Time()
+}
+
+func signWith(secret []byte, claims jwt.MapClaims) string {
+	return must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret))
 }
 
 func TestLoweringLifetimeAndRollingBackRevivesNothing(t *testing.T) {
@@ -95,11 +113,11 @@ func TestAStoreKeepsTheLongestLifetimeThroughATotalRestart(t *testing.T) {
 			t.Parallel()
 			startWith(t, app, environ...).stop(t)
 			member := startWith(t, shortLived, environ...)
-			entrance := member
+			revoker := member
 			if name == "follower" {
-				entrance = startWith(t, shortLived, withKey, "RESCIND_CLUSTER_FOLLOW="+parent)
+				revoker = startWith(t, shortLived, withKey, "RESCIND_CLUSTER_FOLLOW="+parent)
 			}
-			expectEnded := entrance.endLongTokens(t)
+			expectEnded := revoker.endLongTokens(t)
 			member.stop(t)
 			expectEnded(startWith(t, app, environ...))
 		})
@@ -114,7 +132,7 @@ func TestCacheSize(t *testing.T) {
 			r := via.startWith(t, cfg, alone, "RESCIND_TOKENS_CACHE_SIZE="+variable)
 			for range 1000 {
 				claims := jwt.MapClaims{"sub": rand.Text(), "iat": time.Now().Unix(), "exp": time.Now().Unix() + 600}
-				r.expect(t, must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(app.Secret)), nil)
+				r.expect(t, signWith(app.Secret, claims), nil)
 			}
 			if got := r.Verifier().Report().CacheStats().Tokens; got != want {
 				t.Errorf("with the variable %q, the cache holds %d tokens, want %d", variable, got, want)
@@ -136,22 +154,41 @@ func testRotatingTheSecret(t *testing.T, via entrance) {
 		return base64.StdEncoding.AppendEncode(nil, random)
 	}
 	old, next, environ := secretOf(32), secretOf(64), []string{withKey, natsURL(t, "")}
-	var steps []*running
-	for i, secrets := range [][][]byte{{old}, {old, next}, {next, old}, {next}} {
-		r := via.startWith(t, guard.Config{Secret: secrets[0], OtherSecrets: secrets[1:], Lifetime: time.Hour}, environ...)
-		steps = append(steps, r)
+
+	// Each step starts one replica, and the replicas of the earlier steps keep running. Only the first and the last
+	// replica have no secret in common.
+	steps := []struct {
+		name    string
+		secrets [][]byte // The first is Config.Secret, and the rest are Config.OtherSecrets.
+
+		wantNoFindingYet bool // The first replica reports no difference once this step's replica has started.
+		wantFindingAtEnd bool // This step's replica reports a difference once all replicas run.
+	}{
+		{name: "only the old secret", secrets: [][]byte{old}, wantNoFindingYet: true, wantFindingAtEnd: true},
+		{name: "add the next secret", secrets: [][]byte{old, next}, wantNoFindingYet: true},
+		{name: "swap the secrets", secrets: [][]byte{next, old}, wantNoFindingYet: true},
+		{name: "drop the old secret", secrets: [][]byte{next}, wantFindingAtEnd: true},
+	}
+
+	var replicas []*running
+	for _, step := range steps {
+		cfg := guard.Config{Secret: step.secrets[0], OtherSecrets: step.secrets[1:], Lifetime: time.Hour}
+		r := via.startWith(t, cfg, environ...)
+		replicas = append(replicas, r)
+
 		claims := jwt.MapClaims{"sub": "ada", "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour / 2).Unix()}
-		for _, secret := range secrets {
-			r.expect(t, must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)), nil)
+		for _, secret := range step.secrets {
+			r.expect(t, signWith(secret, claims), nil)
 		}
-		if i < 3 && steps[0].reports(cluster.ReasonSecretsDiffer) {
-			t.Errorf("rollout %d causes a finding", i)
+		if step.wantNoFindingYet && replicas[0].reports(cluster.ReasonSecretsDiffer) {
+			t.Errorf("the step %q causes a finding", step.name)
 		}
 	}
-	for i, r := range steps {
-		differs := i == 0 || i == 3
+
+	for i, step := range steps {
+		r, want := replicas[i], step.wantFindingAtEnd
 		fixtures.Eventually(t, "only the replicas without a common secret report it", func() bool {
-			return r.reports(cluster.ReasonSecretsDiffer) == differs && r.hasLogged("OtherSecrets") == differs
+			return r.reports(cluster.ReasonSecretsDiffer) == want && r.hasLogged("OtherSecrets") == want
 		})
 		if r.hasLogged(string(old)) || r.hasLogged(string(next)) {
 			t.Error("a secret is in the log")
