@@ -18,7 +18,7 @@
 //
 // # Guarantees
 //
-//   - A check never touches the database. An access token is an ordinary JWT, which the guard checks in memory.
+//   - A check reads no row of a session. An access token is an ordinary JWT, which the guard checks in memory.
 //   - A session that has ended yields no token that passes. That holds for every way to log out or to suspend a user,
 //     at every replica, and also for a refresh or a login that races the logout.
 //   - An honest client keeps its session through parallel tabs, lost answers, restarts, an outage of the database and
