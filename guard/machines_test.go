@@ -89,6 +89,26 @@ func TestAClientBesideAUserMakesNoMachine(t *testing.T) {
 	})
 }
 
+func TestTheRefusedTokenOfABannedUserShowsThatAnOddIDIsReal(t *testing.T) {
+	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		ctx := t.Context()
+		wantText(t, g.Suspend(ctx, "bob "), "is stored, but matches no token")
+		wantErr(t, errOf(g.Check(ctx, mint(claims{"sub": "bob "}))), token.ErrRevoked)
+
+		wantErr(t, g.Reinstate(ctx, "bob "), nil)
+	})
+}
+
+func TestABanThatMatchesBySubIsNotCalledUseless(t *testing.T) {
+	withGuard(t, guard.Config{UserClaim: "uid"}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {
+		ctx, raw := t.Context(), mint(claims{"sub": "ada"})
+		wantErr(t, errOf(g.Check(ctx, raw)), nil)
+
+		wantText(t, g.Suspend(ctx, "ada"), "is stored, but may match no token")
+		wantErr(t, errOf(g.Check(ctx, raw)), token.ErrRevoked)
+	})
+}
+
 // docs/library/followers.md gives this advice for a job that runs after its token has expired.
 func TestAQueuedJobChecksItsStoredToken(t *testing.T) {
 	withGuard(t, guard.Config{}, func(t *testing.T, g *guard.Guard, _ *bytes.Buffer) {

@@ -17,7 +17,7 @@ import (
 type facts uint64
 
 const (
-	// Only accepted tokens teach these facts. hadClaim and hadMisprint return more of them.
+	// Only accepted tokens teach these facts. hadClaim returns more of them.
 	hadIssuedAt       facts = 1 << iota // An access token had a time of issue.
 	namedUser                           // An access token had the claim that names its user.
 	userHadNoSubject                    // An access token had no subject, and was not a machine's.
@@ -28,7 +28,7 @@ const (
 	emailUser                           // A subject was an email address.
 	otherUser                           // A subject had none of these forms.
 
-	// Any signed token teaches these facts.
+	// Any signed token teaches these facts. hadMisprint returns more of them.
 	anyToken                // A token had a good signature.
 	marksKinds              // A token was marked as a refresh token or as an access token.
 	hadPrefix               // A token had the SubjectPrefixClaim.
@@ -72,7 +72,7 @@ const (
 // hadClaim returns the fact that an accepted access token had a value for the scope. Every token has one for ScopeIss.
 func hadClaim(scope rescind.Scope) facts { return firstClaim << scope }
 
-// hadMisprint returns the fact that an accepted token had this kind of misprint as its subject or its session. For any
+// hadMisprint returns the fact that a signed token had this kind of misprint as its subject or its session. For any
 // other scope, and for misprint.None, it returns no fact.
 func hadMisprint(scope rescind.Scope, kind misprint.Kind) facts {
 	switch {
@@ -132,6 +132,10 @@ func (a *signedToken) signedFacts(known facts) facts {
 	mustNameUser := !a.issuer.EventsOnly && (isRefresh || !known.has(namedUser))
 	found |= missedUser.when(mustNameUser && !known.has(missedUser) && !a.namesUser())
 	found |= colonInUser.when(a.hasColonInUser())
+
+	// The issuer's signature shows that an odd ID is real. A banned user has only refused tokens to show that.
+	found |= hadMisprint(rescind.ScopeSub, misprint.KindOf(a.Token.Subject))
+	found |= hadMisprint(rescind.ScopeSID, misprint.KindOf(a.Token.Session))
 
 	if isRefresh {
 		found |= a.refreshFacts(known)
@@ -195,8 +199,6 @@ func (a *signedToken) acceptedFacts(known facts) (found facts) {
 		return 0
 	}
 
-	found |= hadMisprint(rescind.ScopeSub, misprint.KindOf(a.Token.Subject))
-	found |= hadMisprint(rescind.ScopeSID, misprint.KindOf(a.Token.Session))
 	if !a.isAppVerified { // The application's own parser may take its users from anywhere.
 		found |= a.userForms() | a.learnLink()
 	}

@@ -62,9 +62,9 @@ func (rep Reporter) CheckMatch(key rescind.Key) error {
 	switch t := rep.v.trust.Load().names.find(key.Issuer); {
 	case t == nil:
 	case key.Scope == rescind.ScopeSub && rep.v.usersLackSubjects(t):
-		return errNoSuchClaim(cmp.Or(t.SubjectClaim, "sub"), "subject-claim to the claim that names the user")
+		return errNoUserClaim(t)
 	case key.Scope == rescind.ScopeSID && rep.v.usersLackSessions(t):
-		return errNoSuchClaim(cmp.Or(t.SessionClaim, "sid"), "session-claim to the claim that names the session")
+		return errNoMatch(lackOf(cmp.Or(t.SessionClaim, "sid"), "session-claim to the claim that names the session"))
 	}
 	return nil
 }
@@ -145,8 +145,17 @@ func errNoMatch(cause string) error {
 	return &rescind.InvalidError{Field: "id", Problem: "is stored, but matches no token, because " + cause}
 }
 
-// errNoSuchClaim says that tokens lack claim. cure completes the advice "set the issuer's ...".
-func errNoSuchClaim(claim, cure string) error {
-	return errNoMatch(fmt.Sprintf("no access token that this node has seen has the claim %s; add it to the tokens, or "+
-		"set the issuer's %s", claim, cure))
+// errNoUserClaim says that the tokens of t lack the claim that names their user.
+func errNoUserClaim(t *trusted) error {
+	cause := lackOf(cmp.Or(t.SubjectClaim, "sub"), "subject-claim to the claim that names the user")
+	if t.seen.facts.load().has(userHadSubject) { // Such tokens are looked up by sub, which may be the same ID.
+		return &rescind.InvalidError{Field: "id", Problem: "is stored, but may match no token, because " + cause}
+	}
+	return errNoMatch(cause)
+}
+
+// lackOf says that tokens lack claim. cure completes the advice "set the issuer's ...".
+func lackOf(claim, cure string) string {
+	return fmt.Sprintf("no access token that this node has seen has the claim %s; add it to the tokens, or "+
+		"set the issuer's %s", claim, cure)
 }
