@@ -88,6 +88,10 @@ func LooksEncrypted(raw string) bool { return strings.Count(raw, ".") == 4 }
 // it, and password-based encryption, whose cost the sender chooses. It calls claim for each claim that the header
 // replicates (RFC 7519 section 5.3). Errors are of type *Error.
 func Parse(raw string, maxDepth int, claim func(name string, dec *jsontext.Decoder) error) (*Header, error) {
+	if !LooksEncrypted(raw) {
+		return nil, refuse(problem.ErrMalformed, "an encrypted token must have five parts, separated by dots")
+	}
+
 	parts := strings.Split(raw, ".")
 	var decoded [5][]byte
 	for i, p := range parts {
