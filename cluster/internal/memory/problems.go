@@ -41,15 +41,14 @@ var cures = map[store.ReasonKind]string{
 // replicaProblems reports the lasting problems of a replica in memory. Most embedded replicas have no admin port, so
 // each problem goes to the log, together with the variable that cures it. Only the loop uses a replicaProblems.
 type replicaProblems struct {
-	log       *slog.Logger
-	hasGossip bool
+	log *slog.Logger
 
 	unready, blocked, provisional, minority, unconfirmed store.Episode
 	refused, nearlyFull                                  store.Episode
 }
 
-func (p *replicaProblems) cureFor(kind store.ReasonKind) string {
-	if kind == store.ReasonMinority && !p.hasGossip {
+func cureFor(kind store.ReasonKind, hasGossip bool) string {
+	if kind == store.ReasonMinority && !hasGossip {
 		return cureNATSAlone
 	}
 	return cures[kind]
@@ -58,7 +57,7 @@ func (p *replicaProblems) cureFor(kind store.ReasonKind) string {
 // withoutList logs why the replica holds no list. It returns an error if a foreign node on NATS has blocked the start
 // for so long that the node is probably part of another application, or if the cluster stays full.
 func (p *replicaProblems) withoutList(now time.Duration, why store.Reason, isBlockedOnNATS bool) error {
-	cure := p.cureFor(why.Kind)
+	cure := cures[why.Kind]
 	isRefused := why.Kind == store.ReasonNoRoom
 	if p.refused.Lasted(now, isRefused) >= refusedFor {
 		return fmt.Errorf("the cluster has reached cluster.max-members (in Go: cluster.Config.MaxMembers): %s", cure)
@@ -77,10 +76,10 @@ func (p *replicaProblems) withoutList(now time.Duration, why store.Reason, isBlo
 }
 
 // withList logs and returns the problems of a replica that holds a list.
-func (p *replicaProblems) withList(now time.Duration, d *gossip.Decisions) (reasons []store.Reason) {
+func (p *replicaProblems) withList(now time.Duration, d *gossip.Decisions, hasGossip bool) (reasons []store.Reason) {
 	report := func(e *store.Episode, r store.Reason) {
 		if reasons = append(reasons, r); e.IsDue(now, store.LastingAfter) {
-			p.log.Error(r.Text, "cure", p.cureFor(r.Kind))
+			p.log.Error(r.Text, "cure", cureFor(r.Kind, hasGossip))
 		}
 	}
 	if p.provisional.Lasted(now, d.Provisional) >= store.LastingAfter {

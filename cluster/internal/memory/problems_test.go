@@ -55,8 +55,8 @@ func TestReplicasWarnOfTheLimit(t *testing.T) {
 func TestAMinorityLogsACureThatItsTransportAllows(t *testing.T) {
 	for hasGossip, want := range map[bool]string{true: "RESCIND_GOSSIP_JOIN", false: "RESCIND_CHECKS_ON_STALE=serve"} {
 		var log bytes.Buffer
-		problems := replicaProblems{log: slog.New(slog.NewTextHandler(&log, nil)), hasGossip: hasGossip}
-		problems.withList(time.Second, &gossip.Decisions{Minority: true, Provisional: true})
+		problems := replicaProblems{log: slog.New(slog.NewTextHandler(&log, nil))}
+		problems.withList(time.Second, &gossip.Decisions{Minority: true, Provisional: true}, hasGossip)
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("with gossip: %v, the log omits %s:\n%s", hasGossip, want, &log)
 		}
@@ -67,7 +67,7 @@ func TestAListThatStaysProvisionalIsReportedAfterAMinute(t *testing.T) {
 	var log bytes.Buffer
 	problems := replicaProblems{log: slog.New(slog.NewTextHandler(&log, nil))}
 	for second := time.Duration(1); second <= 90; second++ {
-		reasons := problems.withList(second*time.Second, &gossip.Decisions{Provisional: true})
+		reasons := problems.withList(second*time.Second, &gossip.Decisions{Provisional: true}, false)
 		isReported := len(reasons) == 1 && reasons[0].Kind == store.ReasonProvisional
 		if isReported != (second > 60) {
 			t.Fatalf("in second %d, the reasons are %v", second, reasons)
