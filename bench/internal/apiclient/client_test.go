@@ -332,6 +332,16 @@ func TestAHeaderThatOpensTheCheckIsNamed(t *testing.T) {
 	}
 }
 
+func TestFlagsWithoutSecretsAreRecordedAsGiven(t *testing.T) {
+	for flag, value := range map[string]string{
+		"api": "http://replica1", "token-from": "json:token", "token-to": "cookie:jwt", "rate": "100",
+	} {
+		if got := apiclient.Redact(flag, value); got != value {
+			t.Errorf("--%s is recorded as %q, want %q", flag, got, value)
+		}
+	}
+}
+
 func TestAFileFlagIsRecordedOnlyIfItNamesAFile(t *testing.T) {
 	path := writeFile(t, "")
 	for _, flag := range []string{"admin-token-file", "signing-key-file", "tokens-file", "ca-file"} {
