@@ -11,6 +11,16 @@ import (
 	"rescind/bench/internal/apiclient"
 )
 
+// confirmation is what [Thief.Confirm] has found after the run.
+type confirmation struct {
+	revival error  // This error is nil unless a logged-out token works again.
+	early   *Trial // In this trial, the thief has refreshed before the logout. It is nil if there was none.
+
+	spanned      Trials  // In each of these trials, a request has spanned the logout.
+	spanRefusals []error // The API has refused these spanned logouts, or has not answered them.
+	spanFailure  error   // This error has ended the spanned logouts early.
+}
+
 // renews reports whether --refresh still gives a working token at some replica.
 //
 // An API may end the whole session when it sees a dead refresh token. So the window must be over, and the replica that
@@ -51,13 +61,13 @@ func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 	if t.client.FileTokens() == 0 { // A user may be able to log in only once, but a file's token can serve again.
 		t.users++
 	}
-	for _, token := range []apiclient.Token{t.first, t.last} {
+	for _, token := range []apiclient.Token{t.first, t.tally.last} {
 		if token.Equal(control) && token.Expiry().After(time.Now()) { // JWTs without an ID are equal within a second.
 			continue
 		}
 		switch err := t.client.SeeRefused(ctx, token); {
 		case errors.Is(err, apiclient.ErrWorksAgain):
-			t.revival = err
+			t.confirmation.revival = err
 			return nil
 		case err != nil:
 			return err
@@ -69,7 +79,8 @@ func (t *Thief) Confirm(ctx context.Context, trials Trials) error {
 			return err
 		}
 	}
-	if !t.client.MaySpan() || (t.early != nil && hasFailed(*t.early)) {
+	early := t.confirmation.early
+	if !t.client.MaySpan() || (early != nil && hasFailed(*early)) {
 		return nil
 	}
 	return t.spanLogouts(ctx, trials)
@@ -86,7 +97,7 @@ func (t *Thief) refreshEarly(ctx context.Context) error {
 		return err
 	}
 
-	p := &pursuit{thief: t, token: renewed, isWary: true}
+	p := &pursuit{thief: t, token: renewed, seeksWorkers: true}
 	p.sendLogout = func(ctx context.Context, at *apiclient.Replica) (apiclient.Answer, error) {
 		return t.client.LogOutStale(ctx, at, login)
 	}
@@ -100,6 +111,6 @@ func (t *Thief) refreshEarly(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("log out after the thief's refresh: %w", err)
 	}
-	t.early = &trial
+	t.confirmation.early = &trial
 	return nil
 }

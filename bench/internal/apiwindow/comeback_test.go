@@ -194,13 +194,13 @@ func TestAWarmUpIsSkippedOrReported(t *testing.T) {
 func TestAVariantThatPassesDoesNotHideWorkers(t *testing.T) {
 	s := newSighting()
 	for i, way := range []string{"", "only cookie:s", ""} {
-		if s.state().isMixed {
+		if s.state().passedAfterRefusal {
 			t.Fatalf("the URL is mixed after %d answers", i)
 		}
 		at := time.Unix(int64(i), 0)
 		s.record(apiclient.Answer{Status: http.StatusOK, Way: way, Sent: at, Received: at})
 	}
-	if !s.state().isMixed {
+	if !s.state().passedAfterRefusal {
 		t.Error("the token has passed after its refusal, and the URL is not mixed")
 	}
 }

@@ -38,9 +38,9 @@ func (t *Thief) spanLogouts(ctx context.Context, run Trials) error {
 		case errors.Is(err, errWorkedUntilExpiry):
 			return fmt.Errorf("log out while a request is under way: %w", err)
 		case err != nil:
-			t.spanFailure = err
+			t.confirmation.spanFailure = err
 			return ctx.Err()
-		case slices.ContainsFunc(t.spanned, Trial.IsNeverRefused):
+		case slices.ContainsFunc(t.confirmation.spanned, Trial.IsNeverRefused):
 			return nil
 		}
 	}
@@ -63,19 +63,19 @@ func (t *Thief) spanLogout(ctx context.Context, attempt int) error {
 	logout, err := t.client.LogOutDuringCheck(ctx, t.client.Replicas[at], token, attempt)
 	if err != nil {
 		if !errors.Is(err, apiclient.ErrNeverPassed) { // The check may have outdated a CSRF value, or held a lock.
-			t.spanRefusals = append(t.spanRefusals, err)
+			t.confirmation.spanRefusals = append(t.confirmation.spanRefusals, err)
 		}
 		return ctx.Err()
 	}
 
 	// The checks begin only after the spanning request, because until it ends, it can restore a refused token.
-	p := &pursuit{thief: t, token: token, isWary: true, began: logout.Sent}
+	p := &pursuit{thief: t, token: token, seeksWorkers: true, began: logout.Sent}
 	p.sendLogout = func(context.Context, *apiclient.Replica) (apiclient.Answer, error) { return logout, nil }
 	trial, err := p.run(ctx, at)
 	if err != nil {
 		return err
 	}
-	t.spanned = append(t.spanned, trial)
+	t.confirmation.spanned = append(t.confirmation.spanned, trial)
 	if trial.IsNeverRefused() || !trial.HasOutlivedAnswer {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (t *Thief) undoneLogouts(run Trials) Trials {
 	if slices.ContainsFunc(run, Trial.hasOutlivedAnswer) {
 		explained = 2 * run.longestWindow()
 	}
-	return slices.DeleteFunc(slices.Clone(t.spanned), func(trial Trial) bool {
+	return slices.DeleteFunc(slices.Clone(t.confirmation.spanned), func(trial Trial) bool {
 		isLonger := trial.HasOutlivedAnswer && trial.Window() > explained
 		return !isLonger && !trial.IsNeverRefused()
 	})
