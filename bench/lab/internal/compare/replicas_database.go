@@ -61,52 +61,100 @@ func databaseArgs(f *fixture.Fixture, list string, shared []string, server strin
 // addDatabaseTrials adds the trials of --database to steps. Each trial ends with a step that adds its table, so that
 // an interrupted run keeps what it has measured.
 func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Steps) {
-	ours := replicaSystem{key: "sql", name: "Rescind, PostgreSQL", start: b.onPostgres(rescindList, true), meetsLate: true}
+	for _, name := range b.databaseTrials {
+		prefix := databasePrefix + name + ".*."
+		switch name {
+		case "next":
+			b.addTrial(steps, name, b.nextGrid(prefix), b.nextRows(ctx))
+		case "idle":
+			replicas := min(idleReplicas, slices.Max(b.sizes))
+			b.addTrial(steps, name, idleGrid(prefix, replicas), b.idleRows(ctx, replicas))
+		case "start":
+			b.addTrial(steps, name, startGrid(prefix), b.startRows(ctx))
+		case largeTrial: // Its processes have steps of their own.
+		}
+	}
+}
+
+// trialRow is one row of a trial's table.
+type trialRow struct {
+	name, key string
+
+	// measure records the row's figures, whose names begin with prefix.
+	measure func(f *fixture.Fixture, prefix string) error
+}
+
+// addTrial adds a step that measures each row, and then one that shows the rows in grid.
+func (b *replicasBench) addTrial(steps *report.Steps, trial string, grid report.Grid, rows []trialRow) {
+	for _, row := range rows {
+		grid.Row(row.name, row.key)
+		prefix := databasePrefix + trial + "." + row.key + "."
+		steps.Add(trial+": "+row.name, func() error {
+			return b.network.With(func(f *fixture.Fixture) error { return row.measure(f, prefix) })
+		})
+	}
+	steps.Add(trial+": the table", func() error { b.showGrid(grid); return nil })
+}
+
+// rescindOnPostgres returns the system that every trial measures.
+func (b *replicasBench) rescindOnPostgres() replicaSystem {
+	return replicaSystem{key: "sql", name: "Rescind, PostgreSQL", start: b.onPostgres(rescindList, true), meetsLate: true}
+}
+
+// nextRows returns a row for each system.
+func (b *replicasBench) nextRows(ctx context.Context) (rows []trialRow) {
 	light := replicaSystem{
 		key: "sqlguard", name: "the same with sqlguard",
 		start: b.onPostgres(sqlguardList, false), clients: clientsWithoutGossip,
 	}
 	table := replicaSystem{key: "blacklist", name: "blacklist table", start: b.onPostgres(tableList, false)}
-	for _, trial := range b.databaseTrials {
-		if trial == largeTrial { // Its processes have steps of their own.
-			continue
-		}
-		grid := report.Grid{Prefix: databasePrefix + trial + ".*."}
-		add := func(name, key string, run func(f *fixture.Fixture, prefix string) error) {
-			grid.Row(name, key)
-			steps.Add(trial+": "+name, func() error {
-				return b.network.With(func(f *fixture.Fixture) error { return run(f, databasePrefix+trial+"."+key+".") })
-			})
-		}
-		switch trial {
-		case "next":
-			grid = b.nextGrid(grid.Prefix)
-			for _, s := range []replicaSystem{ours, light, table} {
-				add(s.name, s.key, func(f *fixture.Fixture, prefix string) error { return b.measureNext(ctx, f, prefix, s) })
-			}
-		case "idle":
-			replicas := min(idleReplicas, slices.Max(b.sizes))
-			grid.Title = fmt.Sprintf("%d idle replicas with PostgreSQL", replicas)
-			grid.Columns = []report.Label{
-				{"statements a second, each", "statements_per_second"}, {"database, % of a core", "database_percent_cpu"},
-				{"a replica, % of a core", "replica_percent_cpu"}, {"rows of the log", "rows"},
-			}
-			for _, records := range b.stored {
-				add(fmt.Sprint(records, " records"), fmt.Sprint(records), func(f *fixture.Fixture, prefix string) error {
-					return b.measureIdle(ctx, f, prefix, ours, replicas, records)
-				})
-			}
-		case "start":
-			grid.Title = "From the start of a process until it is ready, with PostgreSQL"
-			grid.Columns = []report.Label{{"s", "s"}}
-			for _, records := range b.stored {
-				add(fmt.Sprint(records, " records"), fmt.Sprint(records), func(f *fixture.Fixture, prefix string) error {
-					return b.measureStart(ctx, f, prefix, ours, records)
-				})
-			}
-		}
-		steps.Add(trial+": the table", func() error { b.showGrid(grid); return nil })
+
+	for _, s := range []replicaSystem{b.rescindOnPostgres(), light, table} {
+		run := func(f *fixture.Fixture, prefix string) error { return b.measureNext(ctx, f, prefix, s) }
+		rows = append(rows, trialRow{name: s.name, key: s.key, measure: run})
 	}
+	return rows
+}
+
+func idleGrid(prefix string, replicas int) report.Grid {
+	return report.Grid{
+		Title:  fmt.Sprintf("%d idle replicas with PostgreSQL", replicas),
+		Prefix: prefix,
+		Columns: []report.Label{
+			{"statements a second, each", "statements_per_second"}, {"database, % of a core", "database_percent_cpu"},
+			{"a replica, % of a core", "replica_percent_cpu"}, {"rows of the log", "rows"},
+		},
+	}
+}
+
+// idleRows returns a row for each number of stored records.
+func (b *replicasBench) idleRows(ctx context.Context, replicas int) (rows []trialRow) {
+	for _, records := range b.stored {
+		run := func(f *fixture.Fixture, prefix string) error {
+			return b.measureIdle(ctx, f, prefix, b.rescindOnPostgres(), replicas, records)
+		}
+		rows = append(rows, trialRow{name: fmt.Sprint(records, " records"), key: fmt.Sprint(records), measure: run})
+	}
+	return rows
+}
+
+func startGrid(prefix string) report.Grid {
+	return report.Grid{
+		Title:   "From the start of a process until it is ready, with PostgreSQL",
+		Prefix:  prefix,
+		Columns: []report.Label{{"s", "s"}},
+	}
+}
+
+// startRows returns a row for each number of stored records.
+func (b *replicasBench) startRows(ctx context.Context) (rows []trialRow) {
+	for _, records := range b.stored {
+		run := func(f *fixture.Fixture, prefix string) error {
+			return b.measureStart(ctx, f, prefix, b.rescindOnPostgres(), records)
+		}
+		rows = append(rows, trialRow{name: fmt.Sprint(records, " records"), key: fmt.Sprint(records), measure: run})
+	}
+	return rows
 }
 
 // measureIdle records what idle replicas cost. The database counts their statements, as each is a transaction.
