@@ -15,39 +15,65 @@ import (
 
 var inMemory = object{"store.kind": "memory", "data.dir": ""}
 
+// The scenarios in this file start replicas that keep their list in memory. Each returns a fault that must fire an
+// alert, and the fix that must end it. The drills in matrix_test.go and essential_test.go check those alerts.
+
+// totalRestart fires RescindTotalRestart, because the only replica restarts and loses its list.
 func totalRestart(f *fixture) (fault, fix func()) { return restartAndRestore(f.alone(inMemory)) }
 
+// restartBeforeEmptyUntil fires RescindLogoutsUndone, because the restarted replica accepts tokens of any age.
 func restartBeforeEmptyUntil(f *fixture) (fault, fix func()) {
-	return restartAndRestore(f.add("a", inMemory).set(object{"store.empty-until": inAnHour()}).start())
+	a := f.add("a", inMemory).set(object{"store.empty-until": inAnHour()}).start()
+	return restartAndRestore(a)
 }
 
 func inAnHour() string { return time.Now().Add(time.Hour).Format(time.RFC3339) }
 
 func restartAndRestore(a *node) (fault, fix func()) {
-	return func() {
+	loseList := func() {
 		a.revoke()
 		a.command("backup", "list.backup")
 		a.restart()
-	}, func() { a.command("restore", "list.backup") }
+	}
+	restoreList := func() { a.command("restore", "list.backup") }
+	return loseList, restoreList
 }
 
+// wrongSeed fires RescindStartTimesDiffer and RescindListProvisional, because one replica finds no peer, and starts a
+// list of its own.
 func wrongSeed(f *fixture) (fault, fix func()) {
 	a, _, c := f.trio(inMemory)
-	return func() {
-			c.stop().set(object{"gossip.bind": launch.FreeAddr(f), "gossip.join": launch.FreeAddr(f)}).start()
-		},
-		func() { c.stop().set(object{"gossip.join": a.settings["gossip.join"]}).start() }
+	joinNobody := func() {
+		c.stop().set(object{"gossip.bind": launch.FreeAddr(f), "gossip.join": launch.FreeAddr(f)}).start()
+	}
+	joinPeers := func() { c.stop().set(object{"gossip.join": a.settings["gossip.join"]}).start() }
+	return joinNobody, joinPeers
 }
 
+// frozenMajority fires RescindChecksRefused, because the remaining replica is in a minority.
 func frozenMajority(f *fixture) (fault, fix func()) {
 	_, b, c := f.trio(inMemory)
-	return func() { b.Freeze(); c.Freeze() }, func() { b.Thaw(); c.Thaw() }
+	freezeTwo := func() {
+		b.Freeze()
+		c.Freeze()
+	}
+	thawBoth := func() {
+		b.Thaw()
+		c.Thaw()
+	}
+	return freezeTwo, thawBoth
 }
 
+// otherLifetime fires RescindLifetimesDiffer, because a rollout of a lower lifetime stops after one replica.
 func otherLifetime(f *fixture) (fault, fix func()) {
 	a, b, c := f.trio(inMemory)
 	lower := func(n *node) { n.stop().set(object{"tokens.max-lifetime": "1h"}).start().awaitReady() }
-	return func() { lower(a) }, func() { lower(b); lower(c) }
+	beginRollout := func() { lower(a) }
+	finishRollout := func() {
+		lower(b)
+		lower(c)
+	}
+	return beginRollout, finishRollout
 }
 
 // embeddedTrio runs examples/replicas three times. roll replaces one replica by one with the given secret.
@@ -68,10 +94,13 @@ func (f *fixture) embeddedTrio(secret, emptyUntil string) (roll func(i int, secr
 	}
 }
 
+// otherSecret fires RescindSecretsDiffer, because one replica gets another signing secret.
 func otherSecret(f *fixture) (fault, fix func()) {
 	secret := rand.Text() + rand.Text()
 	roll := f.embeddedTrio(secret, "")
-	return func() { roll(0, rand.Text()+rand.Text()) }, func() { roll(0, secret) }
+	changeSecret := func() { roll(0, rand.Text()+rand.Text()) }
+	rollBack := func() { roll(0, secret) }
+	return changeSecret, rollBack
 }
 
 func TestAHealthyRolloutFiresNoAlert(t *testing.T) {
