@@ -222,8 +222,8 @@ func (w *writer) awaitStored(ctx context.Context, waiter *ackWaiter) error {
 //
 // A logout waits the full time if a replica has neither gossip nor NATS, because that replica cannot acknowledge. It
 // also does so while the table of registrations may lack a replica that holds a lease. This node assumes that for 4 s,
-// or 20 s among 40 or more replicas, after it has noticed one of these signs: its own row is missing, rows are lost, or
-// the database's clock has jumped.
+// or 20 s among 40 or more replicas, after it has noticed one of these signs: its own row is missing or was not renewed
+// for 20 s, rows are lost, or the database's clock has jumped.
 func (w *writer) awaitRegistered(ctx context.Context, waiter *ackWaiter) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), freshness.Window)
 	defer cancel()
