@@ -35,7 +35,6 @@ const (
 //	{NAME@RATE}     a p99 whose run does not count its calls, and made RATE of them a second
 //	{runs}          links to the runs that have supplied figures since the last {runs}, with commits, processors, and
 //	                the guarantees that were broken in them
-//	{?}             at the start of a line: leave the line out unless the saved runs have all of its figures
 var placeholder = regexp.MustCompile(`\{([\w.]+)(?:/(\d+))?(?:@(\d+))?\}`)
 
 var firstWord = regexp.MustCompile(`\w+`)
@@ -109,7 +108,7 @@ func (runs savedRuns) newestWith(figure string) (savedRun, error) {
 func (runs savedRuns) fill(template string) (string, error) {
 	var failures []error
 	links := map[string]bool{}
-	page := placeholder.ReplaceAllStringFunc(runs.withMeasuredLines(template), func(match string) string {
+	page := placeholder.ReplaceAllStringFunc(template, func(match string) string {
 		if match == "{runs}" {
 			defer clear(links)
 			return strings.Join(slices.Sorted(maps.Keys(links)), ",\n")
@@ -128,23 +127,6 @@ func (runs savedRuns) fill(template string) (string, error) {
 		return run.format(name, divisor)
 	})
 	return page, errors.Join(failures...)
-}
-
-// withMeasuredLines resolves each {?} of a template.
-func (runs savedRuns) withMeasuredLines(template string) string {
-	isMissing := func(figure string) bool {
-		_, err := runs.newestWith(figure)
-		return err != nil
-	}
-
-	var kept strings.Builder
-	for line := range strings.Lines(template) {
-		line, isOptional := strings.CutPrefix(line, "{?}")
-		if !isOptional || !slices.ContainsFunc(figuresIn(line), isMissing) {
-			kept.WriteString(line)
-		}
-	}
-	return kept.String()
 }
 
 // link returns a link to the run, its commit, the maker of its processor, and its violations.
@@ -249,11 +231,10 @@ func TestFillFigures(t *testing.T) {
 	}
 
 	for template, want := range map[string]string{
-		"{a.ns} {a.ns/1000} {runs}":            "12,300 12.3 [recent.json](../figures/recent.json) (`ba987654`, Intel)",
-		"{b.p99_ms} at 200 a second":           "0.46 at 200 a second",
-		"{wide/1000} {narrow} {rare} {tiny}":   "0.86 (0.64–1.9) 100 0 (0–3) 0",
-		"{fleet.p99_ms@1000} {runs}{runs}":     "7 [old.json](../figures/old.json) (`01234567`, AMD)",
-		"{?}{narrow}\n{?}{narrow} {unknown}\n": "100\n",
+		"{a.ns} {a.ns/1000} {runs}":          "12,300 12.3 [recent.json](../figures/recent.json) (`ba987654`, Intel)",
+		"{b.p99_ms} at 200 a second":         "0.46 at 200 a second",
+		"{wide/1000} {narrow} {rare} {tiny}": "0.86 (0.64–1.9) 100 0 (0–3) 0",
+		"{fleet.p99_ms@1000} {runs}{runs}":   "7 [old.json](../figures/old.json) (`01234567`, AMD)",
 	} {
 		if got, err := runs.fill(template); got != want || err != nil {
 			t.Errorf("%s gives %q and %v, want %q", template, got, err, want)
