@@ -7,10 +7,10 @@ type eventEffect uint8
 
 const (
 	endsNothing eventEffect = iota
-	endsSession       // the session, if the subject names one; else everything of the subject
-	endsSubject       // everything of the subject; a single token, if it names one
-	endsRenamed       // all tokens of the subject, if its email address is its sub
-	endsStream        // no token; the transmitter reports that it stops or resumes its stream
+	endsSession             // the session, if the subject names one; else everything of the subject
+	endsSubject             // everything of the subject; a single token, if it names one
+	endsRenamed             // all tokens of the subject, if its email address is its sub
+	endsStream              // no token; the transmitter reports that it stops or resumes its stream
 )
 
 // eventType says what the node does about events of one type.
