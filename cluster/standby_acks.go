@@ -90,7 +90,9 @@ func (r *ackRoutes) noteCopy(message []byte) (to gossip.Origin, ack []byte) {
 }
 
 func (r *ackRoute) useNATS() (ack []byte) {
-	ack, r.withheld, r.usesNATS = r.withheld, nil, true
+	ack = r.withheld
+	r.withheld = nil
+	r.usesNATS = true
 	return ack
 }
 

@@ -105,8 +105,8 @@ var (
 
 // surviveLogins moves the issue time of a one-time token past the logins that have ended its subject's sessions, so
 // that an emailed link still works after a login. Such a login revokes the subject and records its cutoff under
-// names.DisplacedID. The token keeps its issue time if any logout covers it, if it belongs to a session, which the login
-// has ended, or if it predates the list, which may have forgotten its use.
+// names.DisplacedID. The token keeps its issue time if any logout covers it, if it belongs to a session, which the
+// login has ended, or if it predates the list, which may have forgotten its use.
 func (v *Verified) surviveLogins(c Checker, loginAt rescind.Millis) {
 	t := v.Token
 	if t.Session != "" {
