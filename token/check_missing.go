@@ -41,7 +41,7 @@ var (
 		check: "claims", claim: "sid",
 		reason:    "the refresh token has no sid, so the logout of its access token would miss it",
 		cure:      "give all tokens of a login the same random sid, set session-claim, or add sid to allow-missing",
-		guardCure: `give all tokens of signed login the same random sid, or add "sid" to guard.Config.AllowMissing`,
+		guardCure: `give all tokens of a login the same random sid, or add "sid" to guard.Config.AllowMissing`,
 	}
 	needAudience = &need{
 		check: "audience", claim: "aud",
