@@ -1,12 +1,16 @@
 package token
 
-// The verifier remembers facts about the tokens that it sees, such as "an access token had a session". A check first
-// reaches its verdict, and then calls learn. The files advice_*.go turn the facts into hints in the log, warnings in
-// receipts, and errors for logouts that end nothing. No check's verdict depends on the facts.
+// The verifier remembers facts about the tokens that it sees, such as "an access token had a session". The files
+// advice_*.go turn the facts into hints in the log, warnings in receipts, and errors for logouts that end nothing. No
+// check's verdict depends on the facts. advice_facts.go lists them, and they are of two kinds:
 //
-// Anybody may hold a signed token that no check accepts, such as an ID token. Such a token must not make a logout end
-// fewer tokens, or silence a warning, so only accepted tokens teach the facts with those effects. Any signed token may
-// teach the other facts, because a wrong setting often shows only in refused tokens. advice_facts.go lists both kinds.
+//   - learnSigned learns from a token when its signature has been verified, because a wrong setting often shows only in
+//     refused tokens. A cached token has been through it.
+//   - learnAccepted learns from a token when it is first accepted. Only these facts can make a logout end fewer tokens,
+//     or silence a warning, because anybody may hold a signed token that is never accepted, such as an ID token.
+//
+// Whoever has the last word on a token calls learnAccepted. That is the check, unless the token is for a route. Only
+// the route's audience or scope may tell an ID token from an access token, so Observe makes the call for a route.
 //
 // Apart from the facts, incoming tokens change four things. None of them makes a logout end fewer tokens:
 //
@@ -35,47 +39,48 @@ type seen struct {
 
 func newSeen() *seen { return &seen{seed: maphash.MakeSeed()} }
 
-// stage says how far a token has come in a check, which decides the facts that it may teach. asAccepted includes the
-// bit of asSigned, so an atomic Or keeps the higher of two stages.
-type stage = uint32
+// learnSigned records the facts that the token a shows even if every check refuses it. Call it once, before other
+// requests can find a in the cache.
+func (a *signedToken) learnSigned() {
+	a.verifier.reviewToken(a)
+	a.verifier.addFacts(&a.Verified, a.signedFacts(a.issuer.seen.facts.load()))
+}
 
-const (
-	asSigned   stage = 0b01 // A trusted key has signed the token.
-	asAccepted stage = 0b11 // A check has accepted the token too.
-)
+// learnAccepted records the facts that only an accepted token shows. It costs one atomic load if a has been accepted
+// before.
+func (a *signedToken) learnAccepted() {
+	if a.wasAccepted.Load() {
+		return
+	}
+	a.verifier.addFacts(&a.Verified, a.acceptedFacts(a.issuer.seen.facts.load()))
 
-// learn records what the token a shows, after a check with the options r has returned err. For a cached token that has
-// been accepted before, learn costs one atomic load.
+	// This comes last, so that a parallel check of the same token cannot return before the facts exist.
+	a.wasAccepted.Store(true)
+}
+
+// learn records the verdict err of a check with the options r.
 func (v *Verifier) learn(a *signedToken, r *verifyOptions, err error) {
 	switch {
 	case err != nil:
-		a.teach(asSigned)
 		v.learnRefusal(a, r, err)
-	case a.taught.Load() != asAccepted:
-		a.teach(v.stageReached(a, r))
+	case r.forRoute: // The route has the last word.
+	case r.purpose == forOtherToken: // The request only carries this token, so its audience has not been checked.
+	case !a.wasAccepted.Load() && v.countsAsAccepted(a, r):
+		a.learnAccepted()
 	}
 }
 
-// stageReached returns the stage of a token that has passed a verification with the options r. Passing does not always
-// mean asAccepted: a route may still refuse the token, and logouts and inspections take tokens that a check refuses.
-func (v *Verifier) stageReached(a *signedToken, r *verifyOptions) stage {
-	// A route may still refuse its token; if it does not, Observe calls teach. A token that a request only carries
-	// beside its own has not had its audience checked.
-	if r.forRoute || r.purpose == forOtherToken {
-		return asSigned
-	}
-
+// countsAsAccepted reports whether a token that has passed a verification with the options r would be granted access.
+// Logouts and inspections also take tokens that a check refuses.
+func (v *Verifier) countsAsAccepted(a *signedToken, r *verifyOptions) bool {
 	ignoresList := r.purpose.rules().ignoresList
 	hasUncheckedAudience := len(a.issuer.Audience) == 0 && len(a.Audience) > 0
 	if hasUncheckedAudience && (ignoresList || r.binding == bindingElsewhere) {
-		return asSigned // This may be an ID token. Only a route knows which audience is right.
+		return false // This may be an ID token. Only a route knows which audience is right.
 	}
 
-	isLenient := ignoresList || r.relaxed.AllowExpired // A logout or an inspection takes tokens that a check refuses.
-	if isLenient && !v.wouldPassCheck(a) {
-		return asSigned
-	}
-	return asAccepted
+	isLenient := ignoresList || r.relaxed.AllowExpired
+	return !isLenient || v.wouldPassCheck(a)
 }
 
 // wouldPassCheck reports whether a is valid now as an access token, or else as a refresh token.
@@ -90,34 +95,6 @@ func (v *Verifier) wouldPassCheck(a *signedToken) bool {
 
 	now := rescind.MillisOf(v.config.Now())
 	return v.checkClaims(a, asCheck, now) == nil && v.checkLists(a, asCheck, now) == nil
-}
-
-// teach records the facts that the token a shows at the stage reached. It does nothing if a has been at that stage
-// before.
-//
-// teach loads the issuer's facts once, and skips the costly tests for facts that are already known. It writes them only
-// if one is new, because a write invalidates the cache line for every processor that reads it.
-func (a *signedToken) teach(reached stage) {
-	taught := a.taught.Load()
-	if taught >= reached {
-		return
-	}
-
-	known := a.issuer.seen.facts.load()
-	var found facts
-	if taught < asSigned {
-		found |= a.signedFacts(known)
-		a.verifier.reviewToken(a)
-	}
-	if reached == asAccepted {
-		found |= a.acceptedFacts(known)
-	}
-	if !known.has(found) {
-		a.verifier.addFacts(&a.Verified, found)
-	}
-
-	// This comes last, so that a parallel check of the same token cannot return before the facts exist.
-	a.taught.Or(reached)
 }
 
 // learnRefusal records a refusal that indicates a wrong setting, and passes it to VerifierConfig.Review.
@@ -136,8 +113,8 @@ func (v *Verifier) learnRefusal(a *signedToken, r *verifyOptions, err error) {
 
 // addFacts records facts that the token t has shown, and logs the hints of those that are new.
 func (v *Verifier) addFacts(t *Verified, found facts) {
-	v.facts.add(judgedFirstSignature)
 	if added := t.issuer.seen.facts.add(found); added != 0 {
+		v.facts.add(judgedFirstSignature)
 		v.logHints(t, added)
 	}
 }

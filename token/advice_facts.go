@@ -105,7 +105,8 @@ type factSet struct{ bits atomic.Uint64 }
 
 func (s *factSet) load() facts { return facts(s.bits.Load()) }
 
-// add returns those of the found facts that the set lacked. Of several parallel calls, only one gets each fact.
+// add returns those of the found facts that the set lacked. Of several parallel calls, only one gets each fact. add
+// writes only if a fact is new, because a write invalidates the cache line for every processor that reads it.
 func (s *factSet) add(found facts) (added facts) {
 	if s.load().has(found) {
 		return 0

@@ -104,7 +104,8 @@ func (v *Verifier) usersLackSubjects(t *trusted) bool {
 	known, guard := t.seen.facts.load(), v.config.Guard
 	hasSubjects := known.has(hadClaim(rescind.ScopeSub))
 	if guard == nil {
-		// A server gets the tokens of many programs, so it relies only on accepted tokens.
+		// A server gets the tokens of many programs, so it relies only on accepted tokens. Its operator may log a machine
+		// out by its subject, so a machine's subject counts too.
 		isOwnIssuer := t.Keys != nil // An issuer in this process names the user in every user's token.
 		return known.has(userHadNoSubject) && !hasSubjects && !isOwnIssuer
 	}

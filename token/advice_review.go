@@ -45,7 +45,7 @@ func (v *Verifier) reviewRefusal(err error, r *verifyOptions) {
 	}
 }
 
-// learnUnauthenticated is learn for a token that authenticate has refused with err.
+// learnUnauthenticated is learnRefusal for a token that authenticate has refused with err.
 //
 // authenticate refuses many tokens before it looks at their signature, for example for an unknown iss. Review must get
 // no forged token, so learnUnauthenticated checks the signature against each trusted issuer's keys, and reports the

@@ -36,6 +36,7 @@ func TestLearningFromANewUserAllocatesNothing(t *testing.T) {
 			}
 
 			allocs := testing.AllocsPerRun(runs, func() {
+				tokens[0].learnSigned()
 				v.learn(tokens[0], &verifyOptions{}, nil)
 				tokens = tokens[1:]
 			})
@@ -54,7 +55,8 @@ func BenchmarkLearn(b *testing.B) {
 			v := newVerifier(b, nil, func(c *VerifierConfig) { c.Guard = new(GuardConfig) }, issuer)
 			a := must(v.authenticate(withUser(fmt.Sprintf(c.claims, 1234))))
 			for b.Loop() {
-				a.taught.Store(0)
+				a.wasAccepted.Store(false)
+				a.learnSigned()
 				v.learn(a, &verifyOptions{}, nil)
 			}
 		})
@@ -105,6 +107,37 @@ func TestOnlyTheTokensOfUsersMakeALogoutFail(t *testing.T) {
 		}
 		if bySub, bySID := fails(rescind.ScopeSub), fails(rescind.ScopeSID); bySub != c.failsBySub || bySID != c.failsBySID {
 			t.Errorf("after %s, a logout fails by sub: %v, and by sid: %v; want %+v", claims, bySub, bySID, c)
+		}
+	}
+}
+
+// A server has the tokens of many programs, and its operator logs machines out too. A guard has one application's
+// tokens, and logs out only users. So the same tokens can show a guard, but not a server, that a logout ends nothing.
+func TestAGuardConcludesMoreThanAServer(t *testing.T) {
+	for name, c := range map[string]struct {
+		tokens []string
+		scope  rescind.Scope
+	}{
+		"a service account, or a user without a session": {
+			tokens: []string{`"azp":"web","sub":"7"`}, scope: rescind.ScopeSID,
+		},
+		"only a machine has a subject": {
+			tokens: []string{`"azp":"7","sub":"7"`, `"user_id":8`}, scope: rescind.ScopeSub,
+		},
+		"only a refused token lacks a subject": {
+			tokens: []string{`"user_id":8,"nbf":4000000000`}, scope: rescind.ScopeSub,
+		},
+	} {
+		for _, guard := range []*GuardConfig{nil, {}} {
+			v := newVerifier(t, nil, func(c *VerifierConfig) { c.Guard = guard }, hsIssuer())
+			for _, claims := range c.tokens {
+				v.Verify(withUser(claims))
+			}
+
+			err := v.Report().CheckMatch(rescind.Key{Scope: c.scope, Issuer: testIssuer, ID: "7"})
+			if isGuard := guard != nil; (err != nil) != isGuard {
+				t.Errorf("%s (at a guard: %v): got %v; want an error only at a guard", name, isGuard, err)
+			}
 		}
 	}
 }

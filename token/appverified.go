@@ -220,13 +220,13 @@ func (v AppVerified) Verify() (*Verified, error) {
 		return nil, v.err
 	}
 	v.token.verifier.noteIfProvesSettings(v.token)
+	v.token.learnSigned()
 
 	verified, err := v.verifySpellings()
 	if err != nil {
-		v.token.teach(asSigned)
 		return nil, err
 	}
-	v.token.teach(asAccepted)
+	v.token.learnAccepted()
 	return verified, nil
 }
 

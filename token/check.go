@@ -58,6 +58,7 @@ func (v *Verifier) authenticateAndCache(raw string, opts *verifyOptions) (*signe
 	}
 
 	signed.raw = strings.Clone(raw) // The caller may reuse that memory for an unverified token.
+	signed.learnSigned()
 	signed.cached = v.shouldCache(signed)
 	if signed.cached {
 		signed.checker = v.node.CheckerFor(v.config.Checker, signed.firstLookup())

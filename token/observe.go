@@ -97,7 +97,7 @@ func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error))
 		result = ResultAnonymous
 	}
 	if result == ResultValid && verified.signed.Get() != nil {
-		verified.signed.Get().teach(asAccepted)
+		verified.signed.Get().learnAccepted()
 	}
 	v.results[result].Add(1)
 	if result.isUndecided() {
