@@ -38,8 +38,8 @@ import (
 //
 //   - The guard has seen users' tokens, and none had Config.UserClaim. Config.AllowMissing says which tokens are
 //     a machine's. If UserClaim is "sub", every token without sub counts as a machine's.
-//   - The user was wrongly formatted, as in 1.234567e+06 or "42\n", and the guard has accepted no token with such a
-//     user. An ID like 0x1a2b3c4d5e counts as a printed pointer only if the tokens' users are numbers, UUIDs or email
+//   - The user was wrongly formatted, as in 1.234567e+06 or "42\n", and the guard has seen no token with such a user.
+//     An ID like 0x1a2b3c4d5e counts as a printed pointer only if the tokens' users are numbers, UUIDs or email
 //     addresses.
 //   - The guard has seen refresh tokens that lack the claim, and cannot tell which are the user's. Reinstate is exempt.
 //

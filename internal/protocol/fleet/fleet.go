@@ -8,7 +8,7 @@
 // Three packages each play a part:
 //
 //	internal/storage/sqllog    counts the registrations, and reads all of them only for a logout (largefleet.go)
-//	gossip                     stops the heartbeats, and resumes them for members that need them (quiet.go)
+//	gossip                     stops the heartbeats, and resumes them for members that need them (fleet.go)
 //	cluster/internal/database  connects the two, and reports the fleet's status (fleet.go)
 package fleet
 
