@@ -76,8 +76,14 @@ func TestSessionsAreReadOnlyFromAPrimary(t *testing.T) {
 	eachServer(t, func(t *testing.T, d *sqltest.Database) {
 		insertSession(t, sessionstore.NewSQL(t.Context(), poolOf(t, d.URL()), "rescind"))
 		store := storeWithRoles(t, d, func(query string) bool { return strings.Contains(query, "*/ id,") })
-		if rows, err := store.OfUser(t.Context(), "ada"); token.Status(err) != http.StatusServiceUnavailable {
-			t.Errorf("a standby has answered with %d rows and the error %v", len(rows), err)
+		for name, read := range map[string]func() ([]sessionstore.Row, error){
+			"OfUser": func() ([]sessionstore.Row, error) { return store.OfUser(t.Context(), "ada") },
+			"GetAll": func() ([]sessionstore.Row, error) { return store.GetAll(t.Context(), []string{"A"}) },
+			"After":  func() ([]sessionstore.Row, error) { return store.After(t.Context(), "", 10) },
+		} {
+			if rows, err := read(); token.Status(err) != http.StatusServiceUnavailable {
+				t.Errorf("%s: a standby has answered with %d rows and the error %v", name, len(rows), err)
+			}
 		}
 	})
 }
