@@ -25,16 +25,14 @@ func (v *Verifier) verify(raw string, opts verifyOptions) (*Verified, error) {
 	return v.verifyInto(nil, raw, &opts)
 }
 
-// verifyInto runs a whole check: it authenticates raw unless the cache has it, and then calls accept. It stores the
-// result in verified, or provides the memory itself if verified is nil.
+// verifyInto runs a whole check: first the signature, and then the steps of accept. It stores the result in verified,
+// or provides the memory itself if verified is nil.
 func (v *Verifier) verifyInto(verified *Verified, raw string, opts *verifyOptions) (*Verified, error) {
-	signed := v.cache.Get().get(raw)
-	if signed == nil {
-		var err error
-		if signed, err = v.authenticateAndCache(raw, opts); err != nil {
-			return nil, err
-		}
+	signed, err := v.checkSignature(raw, opts)
+	if err != nil {
+		return nil, err
 	}
+
 	switch {
 	case verified != nil: // The caller has provided the memory.
 	case signed.cached: // Other requests share the cache entry, so this request needs a copy.
@@ -43,12 +41,20 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, opts *verifyOption
 		verified = &signed.Verified
 	}
 
-	verified, err := v.accept(verified, signed, opts)
+	verified, err = v.accept(verified, signed, opts)
 	v.learn(signed, opts, err)
 	return verified, err
 }
 
-// authenticateAndCache checks the signature of a token that is not in the cache.
+// checkSignature returns the token raw if a trusted key has signed it. The cache remembers that of many tokens.
+func (v *Verifier) checkSignature(raw string, opts *verifyOptions) (*signedToken, error) {
+	if signed := v.cache.Get().get(raw); signed != nil {
+		return signed, nil
+	}
+	return v.authenticateAndCache(raw, opts)
+}
+
+// authenticateAndCache is checkSignature for a token that is not in the cache.
 func (v *Verifier) authenticateAndCache(raw string, opts *verifyOptions) (*signedToken, error) {
 	v.settleNames()
 	signed, err := v.authenticate(raw)

@@ -100,17 +100,16 @@ func (v *Verifier) VerifyForParser(raw string) (*Inspected, error) {
 
 // verifyAndKeep is Verify, but stores the claims in verified. If the signature is good, it returns the signed token
 // even with an error, so that the caller can repeat the check with other options without verifying the signature again.
-func (v *Verifier) verifyAndKeep(verified *Verified, raw string) (a *signedToken, err error) {
-	r := &verifyOptions{purpose: forRequest}
-	if a = v.cache.Get().get(raw); a == nil {
-		if a, err = v.authenticateAndCache(raw, r); err != nil {
-			return nil, err
-		}
+func (v *Verifier) verifyAndKeep(verified *Verified, raw string) (*signedToken, error) {
+	opts := &verifyOptions{purpose: forRequest}
+	signed, err := v.checkSignature(raw, opts)
+	if err != nil {
+		return nil, err
 	}
 
-	_, err = v.accept(verified, a, r)
-	v.learn(a, r, err)
-	return a, err
+	_, err = v.accept(verified, signed, opts)
+	v.learn(signed, opts, err)
+	return signed, err
 }
 
 // isUntimely reports whether exp or nbf has caused err. errRefreshForced matches ErrExpired too, but it comes from the
