@@ -8,6 +8,7 @@ import (
 	"encoding/json/jsontext"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -184,18 +185,22 @@ func TestDefaultCachesFitIn64MB(t *testing.T) {
 	keys := must(jwks.PublicKeys([]crypto.PublicKey{&testECKey().PublicKey}))
 	never := func() rescind.Millis { return 0 }
 	signatureHeap := func(entries int) int {
-		return scale * heapOf(func() any {
+		fill := func() any {
 			c, salts := jws.NewSignatureCache(DefaultCacheSignatures/scale), jws.NewSalts(testIssuer)
 			for i := range entries / scale {
 				c.Remember(salts, keys, keys.Keys[0], fmt.Sprint(i), 0, never)
 			}
 			return c
-		})
+		}
+
+		// The heap is the whole process's. A buffer that another goroutine allocates or frees meanwhile outweighs this
+		// cache, so the median counts.
+		sizes := []int{heapOf(fill), heapOf(fill), heapOf(fill)}
+		slices.Sort(sizes)
+		return scale * sizes[1]
 	}
 	signatures := signatureHeap(2 * DefaultCacheSignatures)
-
-	// The heap is the whole process's. One buffer of another goroutine outweighs this cache, so the lower figure counts.
-	tenth := min(signatureHeap(DefaultCacheSignatures/10), signatureHeap(DefaultCacheSignatures/10))
+	tenth := signatureHeap(DefaultCacheSignatures / 10)
 	if tenth > signatures/5 {
 		t.Errorf("a tenth of the signatures takes %d of %d bytes", tenth, signatures)
 	}
