@@ -98,120 +98,86 @@ type LogoutStep struct {
 // Then answer with the plan's Err, if any. Put the receipt's Version into the header [VersionHeader]. If the client
 // sends that header back, any node waits for the logout before it checks the token.
 func (v *Verifier) PlanLogout(req OwnLogout) LogoutPlan {
-	p := logoutPlanner{verifier: v}
+	p := logoutPlanner{verifier: v, everywhere: req.Everywhere}
+
+	// Each token adds its steps, and has one result.
 	for _, raw := range req.Tokens {
-		p.note(p.addToken(raw, req.Everywhere))
+		p.results = append(p.results, p.addToken(raw))
 	}
 	if req.RefreshToken != nil {
-		switch raw, err := req.RefreshToken(); {
-		case errors.Is(err, ErrNoToken):
-			p.refusal = notLoggedOut(err)
-		case err != nil:
-			p.Err = cmp.Or(p.Err, err)
-		case raw != "":
-			p.addRefreshToken(raw, req.Everywhere)
-		}
+		p.results = append(p.results, p.readRefreshToken(req.RefreshToken))
 	}
 	p.addStepsWithoutRow()
 
-	p.Err = p.answer(req.Everywhere)
-	if p.succeeded {
-		p.spareForeign()
-	}
-
+	// The steps and the results decide what the caller is told.
+	p.Err = p.answer()
 	p.Ends = cmp.Or(p.Ends, rescind.ScopeJTI)
-	isFromOtherIssuer := func(t *Verified) bool { return t.refreshedAt == 0 } // Only package sessions sets the field.
-	p.IsBySession = len(p.holders) > 0 && !slices.ContainsFunc(p.holders, isFromOtherIssuer)
-	p.addWarnings()
+	p.IsBySession = p.isBySession()
+	p.Spared = p.spared()
+	p.Warnings = p.warnings()
 	return p.LogoutPlan
 }
 
 // logoutPlanner builds a LogoutPlan from one token after the other.
 type logoutPlanner struct {
 	LogoutPlan
-	verifier *Verifier
+	verifier   *Verifier
+	everywhere bool // This is OwnLogout.Everywhere.
+
+	// results has the result of each token so far.
+	results tokenResults
 
 	// holders are the verified tokens that identify the caller: those of OwnLogout.Tokens, or the refresh token if none
 	// of those has passed.
 	holders []*Verified
 
-	// succeeded is set once the plan fulfils the request for at least one token. The request then does not fail with
-	// refusal, expired or foreignErr.
-	succeeded bool
-
-	refusal error // refusal is the answer if no token succeeds. It is a 401 only if no token may still be valid.
-	expired error // expired is the error of a token that was refused as expired, or nil.
-
-	foreign    []foreignToken // foreign lists the request's access tokens for other audiences.
-	foreignErr error          // foreignErr is the answer if there is such a token, and no token succeeds.
+	// foreign lists the request's access tokens for other audiences.
+	foreign []foreignToken
 
 	// withoutRow holds the revocations of sessions that package sessions cannot find in its database.
 	withoutRow []rescind.Revocation
-
-	// shortfall explains why a token could not log out everywhere, and has ended only some of the user's tokens.
-	shortfall error
 }
 
-// foreignToken is an access token for another audience.
-type foreignToken struct {
-	raw      string
-	verified *Verified
-}
-
-// addToken adds the steps for one of OwnLogout.Tokens, and returns the result to pass to note.
-func (p *logoutPlanner) addToken(raw string, everywhere bool) error {
-	if p.alreadyEnds(raw, everywhere) {
-		return nil
+// addToken adds the steps for one of OwnLogout.Tokens.
+func (p *logoutPlanner) addToken(raw string) tokenResult {
+	if p.alreadyEnds(raw) {
+		return tokenResult{outcome: loggedOut}
 	}
+
 	t, err := p.verifier.Planner().verifyToLogOut(raw, Inspection{})
-	if lacksRow(err) {
-		return p.endWithoutRow(raw, err, everywhere)
-	}
-	if errors.Is(err, ErrType) || errors.Is(err, ErrAudience) {
-		// The token may still be a refresh token, or an access token for another service.
-		other, otherErr := p.verifier.Planner().verifyToLogOut(raw, anyRefreshToken)
-		if otherErr == nil && other.countsAsRefreshToken() {
-			p.holders = append(p.holders, other)
-			return p.endOnlySession(other, everywhere)
-		}
-		if otherErr == nil {
-			p.foreign = append(p.foreign, foreignToken{raw: raw, verified: other})
-			p.foreignErr = err
-			return ErrAudience // The logout of another token may cover this one; see spareForeign.
-		}
-	}
-	if err == errSignerRevoked {
+	switch {
+	case lacksRow(err):
+		return p.endWithoutRow(raw, err)
+	case errors.Is(err, ErrType), errors.Is(err, ErrAudience):
+		return p.addOtherKind(raw, err)
+	case err == errSignerRevoked:
 		p.repeatSignerRevocation(t)
+		return resultFor(err)
+	case err != nil:
+		return resultFor(err)
 	}
-	if err != nil {
-		return err
-	}
+
 	p.holders = append(p.holders, t)
-	if everywhere {
+	if p.everywhere {
 		return p.endSubject(raw, t)
 	}
-	return p.endOnlySession(t, false)
+	return p.endOnlySession(t)
 }
 
-// spareForeign lists the tokens for other audiences that stay valid, and warns of them.
-func (p *logoutPlanner) spareForeign() {
-	for _, foreign := range p.foreign {
-		if p.staysValid(foreign.verified) {
-			p.Spared = append(p.Spared, foreign.raw)
-		}
+// addOtherKind is addToken for a token whose type or audience has caused refusal. That token may still be a refresh
+// token, or an access token for another service.
+func (p *logoutPlanner) addOtherKind(raw string, refusal error) tokenResult {
+	t, err := p.verifier.Planner().verifyToLogOut(raw, anyRefreshToken)
+	if err != nil {
+		return resultFor(refusal)
 	}
-	if len(p.Spared) > 0 {
-		p.Warnings = append(p.Warnings, problem.OtherAudienceLives)
+	if !t.countsAsRefreshToken() {
+		p.foreign = append(p.foreign, foreignToken{raw: raw, verified: t})
+		return tokenResult{outcome: ofOtherService, err: refusal}
 	}
-}
 
-// staysValid reports whether t, a token for another audience, is still valid after the plan's steps.
-func (p *logoutPlanner) staysValid(t *Verified) bool {
-	endsToken := func(step LogoutStep) bool {
-		hasName := step.Issuer == t.Token.Issuer && step.ID != "" && step.ID == t.Token.Value(step.Scope)
-		return hasName && step.Scope != rescind.ScopeJTI && !step.limited
-	}
-	return t.lastExpiry().After(t.at) && !slices.ContainsFunc(p.Steps, endsToken)
+	p.holders = append(p.holders, t)
+	return p.endOnlySession(t)
 }
 
 // anyRefreshToken relaxes a logout's checks for a token that may be a refresh token. It accepts a token that lacks the
@@ -225,20 +191,21 @@ func (v *Verified) countsAsRefreshToken() bool {
 	return v.Type == TypeRefresh || v.Type == typeIncomplete
 }
 
-// endOnlySession ends the session of t. If the request was to log out everywhere, that is not enough, so endOnlySession
-// also records a refusal and returns a 401.
-func (p *logoutPlanner) endOnlySession(t *Verified, everywhere bool) error {
-	err := p.endSession(t)
-	if err == nil && everywhere {
-		p.refusal = &rescind.InvalidError{Field: "refresh_token", Problem: "has ended only its own session, because it " +
-			"lacks the user or the audience of access tokens; log in again, and send the access token"}
-		return ErrType
-	}
-	if t.Token.Session != "" && !everywhere && slices.Contains(p.holders, t) {
+// endOnlySession ends the session of t. If the request was to log out everywhere, that is not enough.
+func (p *logoutPlanner) endOnlySession(t *Verified) tokenResult {
+	if t.Token.Session != "" && !p.everywhere && slices.Contains(p.holders, t) {
 		p.Ends = rescind.ScopeSID
 	}
-	return err
+
+	err := p.endSession(t)
+	if err == nil && p.everywhere {
+		return tokenResult{outcome: unusable, err: errOnlyOwnSession}
+	}
+	return resultFor(err)
 }
+
+var errOnlyOwnSession = &rescind.InvalidError{Field: "refresh_token", Problem: "has ended only its own session, " +
+	"because it lacks the user or the audience of access tokens; log in again, and send the access token"}
 
 // repeatSignerRevocation adds a step that stores the existing revocation of t's signing key or issuer again. The client
 // is about to be told that t is revoked, and the existing record may not have been confirmed. The withdrawal of an
@@ -271,14 +238,15 @@ func (p *logoutPlanner) endSession(t *Verified) error {
 
 // endSubject adds the revocation of t's subject. If t has already ended, the revocation spares later logins. If no safe
 // cutoff is known for such a token, endSubject ends only its session, and returns the token's refusal.
-func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
+func (p *logoutPlanner) endSubject(raw string, t *Verified) tokenResult {
 	cutoff, fallsShort, err := p.verifier.Planner().cutoffFor(raw, t)
 	if errors.Is(err, ErrPredated) || errors.Is(err, ErrRevoked) {
-		return cmp.Or(p.endSession(t), err)
+		return resultFor(cmp.Or(p.endSession(t), err))
 	}
 	if err != nil {
-		return err
+		return resultFor(err)
 	}
+
 	p.Ends = rescind.ScopeSub
 	r := t.Subject()
 	if cutoff != 0 {
@@ -289,50 +257,68 @@ func (p *logoutPlanner) endSubject(raw string, t *Verified) error {
 		r.IssuedBefore = cutoff.Time()
 		r.ExpiresAt = min(expiry, latestAllowed).Time()
 		if !r.ExpiresAt.After(t.at) {
-			return errExpired
+			return resultFor(errExpired)
 		}
 	}
 	step := t.ByHolder(r)
 	step.limited = cutoff != 0
 	p.add(step)
+
 	if fallsShort { // The session may have been refreshed after the cutoff, so it ends too.
-		return cmp.Or(p.endSession(t), p.fallShort(errLaterLoginsLive))
+		return tokenResult{outcome: fellShort, err: cmp.Or(p.endSession(t), errLaterLoginsLive)}
 	}
-	return nil
+	return tokenResult{outcome: loggedOut}
 }
 
-// addRefreshToken adds the steps for OwnLogout.RefreshToken, and records the result. It runs after addToken, because
-// the refresh token must belong to the same user as those tokens.
-func (p *logoutPlanner) addRefreshToken(raw string, everywhere bool) {
-	if p.alreadyEnds(raw, everywhere) {
-		p.EndsRefreshToken = true
-		return
+// readRefreshToken calls read, which is OwnLogout.RefreshToken, and adds the steps for its token.
+func (p *logoutPlanner) readRefreshToken(read func() (string, error)) tokenResult {
+	raw, err := read()
+	switch {
+	case errors.Is(err, ErrNoToken):
+		return tokenResult{outcome: unusable, err: notLoggedOut(err)}
+	case err != nil:
+		return tokenResult{outcome: mayStayValid, err: err}
+	case raw == "":
+		return resultFor(errNoToken)
 	}
+	return p.addRefreshToken(raw)
+}
+
+// addRefreshToken adds the steps for OwnLogout.RefreshToken. It runs after addToken, because the refresh token must
+// belong to the same user as those tokens.
+func (p *logoutPlanner) addRefreshToken(raw string) tokenResult {
+	if p.alreadyEnds(raw) {
+		p.EndsRefreshToken = true
+		return tokenResult{outcome: loggedOut}
+	}
+
 	t, err := p.verifier.Planner().verifyToLogOut(raw, anyRefreshToken)
-	if err == nil && len(p.holders) == 0 {
+	switch {
+	case lacksRow(err):
+		p.EndsRefreshToken = true
+		return p.endWithoutRow(raw, err)
+	case err == errSignerRevoked:
+		p.EndsRefreshToken = true
+		p.repeatSignerRevocation(t)
+		return resultFor(err)
+	case Status(err) == http.StatusUnauthorized:
+		return resultFor(errRefreshToken(problem.Explanation(err)))
+	case err != nil:
+		return resultFor(err)
+	}
+
+	if len(p.holders) == 0 {
 		p.holders = append(p.holders, t)
 	}
-	switch {
-	case err == errSignerRevoked:
-		p.repeatSignerRevocation(t)
-		p.note(err)
-	case lacksRow(err):
-		p.note(p.endWithoutRow(raw, err, everywhere))
-	case Status(err) == http.StatusUnauthorized:
-		p.Err = cmp.Or(p.Err, errRefreshToken(problem.Explanation(err)))
-		return
-	case err != nil:
-		p.note(err)
-		return
-	case !slices.ContainsFunc(p.holders, t.mayShareUser):
-		p.Err = cmp.Or(p.Err, errRefreshToken("it belongs to another user"))
-		return
-	case everywhere && p.mayEndSubject(raw, t):
-		p.note(p.endSubject(raw, t))
-	default:
-		p.note(p.endOnlySession(t, everywhere))
+	if !slices.ContainsFunc(p.holders, t.mayShareUser) {
+		return resultFor(errRefreshToken("it belongs to another user"))
 	}
+
 	p.EndsRefreshToken = true
+	if p.everywhere && p.mayEndSubject(raw, t) {
+		return p.endSubject(raw, t)
+	}
+	return p.endOnlySession(t)
 }
 
 // mayEndSubject reports whether the refresh token t could ask for "log out everywhere" by itself, and for the same
@@ -398,45 +384,4 @@ func (p *logoutPlanner) add(step LogoutStep) {
 		held.Revocation = step.Revocation
 		held.limited = false
 	}
-}
-
-func (p *logoutPlanner) addWarnings() {
-	if slices.ContainsFunc(p.Steps, func(s LogoutStep) bool { return s.limited }) {
-		p.Warnings = append(p.Warnings, problem.LaterLoginsLive)
-	}
-	if warning := p.otherKindWarning(); warning != "" {
-		p.Warnings = append(p.Warnings, warning)
-	}
-}
-
-// otherKindWarning returns the warning for a logout that presents only access tokens or only refresh tokens, and may
-// leave the login's tokens of the other kind valid. It returns "" for all other logouts.
-func (p *logoutPlanner) otherKindWarning() string {
-	isAccess := func(t *Verified) bool { return !t.countsAsRefreshToken() }
-	hasRefresh := p.EndsRefreshToken || slices.ContainsFunc(p.holders, (*Verified).countsAsRefreshToken)
-	hasAccess := slices.ContainsFunc(p.holders, isAccess)
-	if p.Ends == rescind.ScopeSub || (hasAccess && hasRefresh) {
-		return ""
-	}
-
-	warning := ""
-	for _, t := range p.holders {
-		known := t.issuer.seen.facts.load()
-		noRefreshHadSession := known.has(refreshHadNoSession) && !known.has(refreshHadSession)
-		switch {
-		case t.Token.Session == "" && hasRefresh:
-			return problem.AccessTokensLive
-		case t.Token.Session == "" && t.issuer.hasRefreshTokens():
-			return problem.RefreshTokenMayLive
-		case hasAccess && noRefreshHadSession:
-			warning = problem.RefreshTokensLackSession
-		}
-	}
-	return warning
-}
-
-// hasRefreshTokens reports whether the issuer is likely to have refresh tokens. A node may never see one, but an issuer
-// marks its access tokens only if it has tokens of another kind.
-func (t *trusted) hasRefreshTokens() bool {
-	return t.seen.facts.load().has(marksKinds) || len(t.RequireClaims) > 0
 }

@@ -19,9 +19,9 @@ var errUserUnknown = &problem.Error{
 }
 
 // alreadyEnds reports whether raw is a refresh token of package sessions, and the plan already revokes its session, or
-// its user if everywhere is set. A logout that includes the session's access token thus needs no database query, and
-// works while the table of sessions is locked.
-func (p *logoutPlanner) alreadyEnds(raw string, everywhere bool) bool {
+// its user for "log out everywhere". A logout that includes the session's access token thus needs no database query,
+// and works while the table of sessions is locked.
+func (p *logoutPlanner) alreadyEnds(raw string) bool {
 	finder := p.verifier.sessionFinder()
 	if finder == nil {
 		return false
@@ -33,7 +33,7 @@ func (p *logoutPlanner) alreadyEnds(raw string, everywhere bool) bool {
 	}
 
 	wanted := p.holders[i].Session().Key
-	if everywhere {
+	if p.everywhere {
 		wanted = p.holders[i].Subject().Key
 	}
 	return slices.ContainsFunc(p.Steps, func(step LogoutStep) bool { return step.Key == wanted && !step.limited })
@@ -47,37 +47,43 @@ func lacksRow(err error) bool { return err == sessiontoken.ErrNoRow || err == se
 // already has the session's logout.
 //
 // The session is revoked again even after ErrEnded, because the first record may be unconfirmed.
-func (p *logoutPlanner) endWithoutRow(raw string, cause error, everywhere bool) error {
+func (p *logoutPlanner) endWithoutRow(raw string, cause error) tokenResult {
 	finder := p.verifier.sessionFinder()
 	revocation, err := finder.RevocationWithoutRow(finder.SessionID(raw))
 	if err != nil {
-		return err
+		return resultFor(err)
 	}
 	p.withoutRow = append(p.withoutRow, revocation)
 
 	switch {
-	case cause == sessiontoken.ErrEnded && everywhere:
-		p.refusal = errLaterLoginsLive
-		return cause
+	case cause == sessiontoken.ErrEnded && p.everywhere:
+		return tokenResult{outcome: unusable, err: errLaterLoginsLive}
 	case cause == sessiontoken.ErrEnded:
-		return cause
-	case everywhere:
-		return p.fallShort(errUserUnknown)
+		return resultFor(cause)
+	case p.everywhere:
+		return tokenResult{outcome: fellShort, err: errUserUnknown}
 	}
 	p.Ends = rescind.ScopeSID
-	return nil
+	return tokenResult{outcome: loggedOut}
 }
 
 // addStepsWithoutRow adds the revocations that endWithoutRow has collected. They expire early, so merging one into the
 // step of an access token would shorten that step. addStepsWithoutRow therefore runs after all tokens have been added.
 func (p *logoutPlanner) addStepsWithoutRow() {
+	isUserUnknown := p.results.last(fellShort) == errUserUnknown
 	for _, revocation := range p.withoutRow {
 		hasKey := func(step LogoutStep) bool { return step.Key == revocation.Key }
-		if p.shortfall == errUserUnknown { // After a longer record, a repeat of this logout would get 401.
+		if isUserUnknown { // After a longer record, a repeat of this logout would get 401.
 			p.Steps = slices.DeleteFunc(p.Steps, hasKey)
 		}
 		if !slices.ContainsFunc(p.Steps, hasKey) {
 			p.add(LogoutStep{Revocation: revocation})
 		}
 	}
+}
+
+// isBySession reports whether package sessions has issued all the tokens that identify the caller.
+func (p *logoutPlanner) isBySession() bool {
+	isFromOtherIssuer := func(t *Verified) bool { return t.refreshedAt == 0 } // Only package sessions sets the field.
+	return len(p.holders) > 0 && !slices.ContainsFunc(p.holders, isFromOtherIssuer)
 }
