@@ -6,6 +6,15 @@ import (
 	"rescind"
 )
 
+const (
+	// settle is how long anti-entropy waits before it repairs a missing record, because the record may still be in
+	// flight.
+	settle = 3 * time.Second
+
+	// maxSuspects limits how many differences may wait for repair in the suspectQueue.
+	maxSuspects = 1 << 14
+)
+
 // difference is a record that anti-entropy found on only one of the two nodes that it compared.
 type difference struct {
 	lackedBy Origin // the node that lacks the record; 0 means this node
@@ -56,4 +65,26 @@ func (q *suspectQueue) takeDue(now time.Duration) []suspect {
 		*q = suspectQueue{} // This releases the memory.
 	}
 	return due
+}
+
+// settleSuspects repairs the differences that have waited long enough. It applies the records that this node lacked,
+// and sends each peer the records that the peer lacked. A record that has arrived in the meantime does no harm, because
+// merging is idempotent.
+func (a *antiEntropy) settleSuspects(now time.Duration) {
+	supplies := map[Origin]*Supply{}
+	for _, s := range a.suspects.takeDue(now) {
+		if s.lackedBy == 0 {
+			a.addMissing(s.record)
+			continue
+		}
+		m := supplies[s.lackedBy]
+		if m == nil || len(m.Records) >= a.batchSizeOf(s.lackedBy).forReply(maxBatch) {
+			m = new(Supply)
+			supplies[s.lackedBy] = m
+			// sendTo only queues m. A Supply carries no MAC that a later change would invalidate, so this loop may keep
+			// appending records to m.
+			a.out.sendTo(s.lackedBy, m)
+		}
+		m.Records = append(m.Records, s.record)
+	}
 }

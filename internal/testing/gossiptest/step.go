@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/protocol/identity"
@@ -288,65 +286,4 @@ func (s *Sim) acknowledge(n *node) {
 	}
 	s.note("n%d acknowledges its numbers up to %d", n.index, n.core.Durable())
 	n.acknowledged = n.core.Durable()
-}
-
-// crash kills a node's process. A commit in progress may or may not reach the disk.
-func (s *Sim) crash(n *node) {
-	if n.commit != nil && s.rng.IntN(2) == 0 {
-		s.persist(n)
-	}
-	s.note("n%d crashes", n.index)
-	n.core, n.commit = nil, nil
-	if n.dataDir != nil {
-		s.broken = errors.Join(s.broken, s.losePower(n))
-	}
-	n.upAt = s.now + s.upTo(2*time.Second)
-	if s.rng.Float64() < s.opt.Rollback && (!s.opt.Named || s.goesBack(n)) {
-		for d, r := range n.disk.records {
-			if n.old.records[d] != r && !s.opt.Named {
-				s.lost[d] = true
-			}
-		}
-		for o, at := range n.disk.watermarks {
-			if n.rolledBack[o].Before(at) {
-				n.rolledBack[o] = at
-			}
-		}
-		n.disk = n.old.clone()
-		if n.dataDir != nil {
-			n.dataDir.fs = n.dataDir.old.CrashClone(vfs.CrashCloneCfg{})
-		}
-		s.note("the disk of n%d is replaced by an old copy", n.index)
-	}
-}
-
-// leave shuts a node down gracefully. A commit in progress reaches the disk.
-func (s *Sim) leave(n *node) {
-	n.core.Leave()
-	err := s.ready(n)
-	if n.commit != nil {
-		s.persist(n)
-	}
-	if n.dataDir != nil {
-		err = errors.Join(err, n.dataDir.store.Close())
-		n.dataDir.store = nil
-	}
-	s.broken = errors.Join(s.broken, err)
-	s.note("n%d leaves", n.index)
-	n.core, n.commit = nil, nil
-	n.upAt = s.now + s.upTo(2*time.Second)
-}
-
-func (s *Sim) endFaults() {
-	s.calm = true
-	s.note("calm")
-	for _, n := range s.nodes {
-		if n.rightAt != 0 {
-			n.rightAt = s.now
-		}
-	}
-	clear(s.cut)
-	s.endGhosts()
-	s.settleSetting()
-	s.settleEdits()
 }
