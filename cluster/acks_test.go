@@ -45,6 +45,26 @@ func TestMeasuredIsPruned(t *testing.T) {
 	}
 }
 
+// A peer that was not asked acknowledges whenever it next reads the log, which says nothing about the propagation.
+func TestAnUnaskedAcknowledgementIsNotMeasured(t *testing.T) {
+	t.Parallel()
+	var acks ackTracker
+	delays := telemetry.NewHistogram(ackWindowBounds)
+	acks.Meet(membersFrom(0, 1))
+	acks.Enter(&ackWaiter{start: time.Now(), isMeasured: true}, 1)
+	acks.Enter(&ackWaiter{start: time.Now(), isMeasured: true}, 2)
+
+	acks.Acked(gossip.PeerAck{Origin: 1, Seq: 1, Unasked: true}, delays)
+	if got := delays.Snapshot().Count(); got != 0 {
+		t.Errorf("an unasked acknowledgement gave %d samples, want none", got)
+	}
+
+	acks.Acked(gossip.PeerAck{Origin: 1, Seq: 2}, delays)
+	if got := delays.Snapshot().Count(); got != 1 {
+		t.Errorf("the next acknowledgement gave %d samples, want only that of its own record", got)
+	}
+}
+
 // membersFrom returns n members with consecutive origins.
 func membersFrom(first, n int) (members []gossip.Member) {
 	for i := range n {

@@ -135,6 +135,23 @@ func TestALogoutFollowsChangesOfTheReplicas(t *testing.T) {
 	})
 }
 
+// The loop may meet a replica after it has confirmed a logout, and before the caller of that logout has woken.
+func TestAReplicaThatJoinsAfterTheConfirmationIsNotLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newDeadlineRig()
+		r.setOther(gossip.Member{Alive: true, InMemory: true})
+		delay := r.logOut(t, func() {
+			r.acks.Acked(gossip.PeerAck{Origin: promptPeer, Seq: r.seq}, telemetry.NewHistogram(ackWindowBounds))
+			r.setOther(gossip.Member{Alive: true, InMemory: true, Synced: true})
+		})
+
+		missed := r.deadlines.counters.MissedDeadlines.Load()
+		if delay != 0 || missed != 0 || len(r.missing) != 0 {
+			t.Errorf("the logout took %v, with %d missed deadlines and %q missing, want none", delay, missed, r.missing)
+		}
+	})
+}
+
 // The record is in no member's stream, so no repair can deliver it, and the counter shows that anti-entropy did not.
 func TestGossipAloneSpreadsALogout(t *testing.T) {
 	t.Parallel()

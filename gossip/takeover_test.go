@@ -167,6 +167,29 @@ func TestStoreVerifiesItsSnapshotWithASlowHolder(t *testing.T) {
 	}
 }
 
+// Unreachable replicas that are the majority may still be confirming logouts, so the store must keep counting them.
+func TestStoreForgetsUnreachableReplicasUnlessTheyAreTheMajority(t *testing.T) {
+	for replicas, wantMembers := range map[int]int{1: 0, 2: 2} {
+		m := &mixedCluster{t: t}
+		for range replicas {
+			m.awaitList(m.start(true))
+		}
+		store := m.start(false)
+		m.awaitList(store)
+		m.run(2 * time.Second)
+
+		m.isolated = store
+		m.run(forgetReplicaAfter - time.Second)
+		if got := len(store.Members(m.now)); got != replicas {
+			t.Errorf("before the time is up, the store lists %d of %d replicas", got, replicas)
+		}
+		m.run(5 * time.Second)
+		if got := len(store.Members(m.now)); got != wantMembers {
+			t.Errorf("the store lists %d of %d unreachable replicas, want %d", got, replicas, wantMembers)
+		}
+	}
+}
+
 func carriesRecords(m Message) bool {
 	switch m.Body.(type) {
 	case *Batch, *RangeReply, *StateReply, *Supply:

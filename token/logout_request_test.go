@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"rescind"
 	"rescind/token"
 )
 
@@ -120,6 +121,41 @@ func TestCrossSiteRequestNeitherLogsOutNorClears(t *testing.T) {
 		cleared := len(answer.Cookies()) > 0
 		if err != nil || strings.Join(tokens, " ") != c.want || cleared != strings.HasSuffix(c.want, "cookie") {
 			t.Errorf("%+v: read %q, %v, and cleared: %v", c, tokens, err, cleared)
+		}
+	}
+}
+
+// A caller may have its tokens from elsewhere, such as a queue, and then has no request.
+func TestALogoutWithoutARequestClearsNothingAndKeepsItsError(t *testing.T) {
+	l := token.LogoutRequest{Tokens: []string{"a"}}
+
+	w := httptest.NewRecorder()
+	l.ClearCookies(w)
+	if len(w.Header()) != 0 {
+		t.Errorf("the answer has the headers %v, want none", w.Header())
+	}
+
+	if got := l.Refusal(token.ErrMalformed); got != token.ErrMalformed {
+		t.Errorf("the refusal is %v, want %v", got, token.ErrMalformed)
+	}
+}
+
+func TestOnlyA401IsReplacedWhenACookieWasIgnored(t *testing.T) {
+	r := httptest.NewRequest("POST", "https://api.shop.example/logout", nil)
+	r.Header.Set("Sec-Fetch-Site", "cross-site")
+	r.Header.Set("Authorization", "Bearer a")
+	r.Header.Set("Cookie", "jwt=b")
+	l, err := token.Places{token.Bearer, token.FromCookie("jwt")}.ReadLogoutFrom(httptest.NewRecorder(), r, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for failure, want := range map[error]int{
+		token.ErrRevoked:       http.StatusForbidden,
+		rescind.ErrUnavailable: http.StatusServiceUnavailable,
+	} {
+		if got := token.Status(l.Refusal(failure)); got != want {
+			t.Errorf("a logout that failed with %q has the status %d, want %d", failure, got, want)
 		}
 	}
 }

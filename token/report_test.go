@@ -6,6 +6,8 @@ import (
 	"math/big"
 	"testing"
 	"testing/synctest"
+
+	"rescind"
 )
 
 func TestIssuersTellWhatTheirTokensName(t *testing.T) {
@@ -40,6 +42,19 @@ func TestIssuersTellWhatTheirTokensName(t *testing.T) {
 	}
 	if s := look(); s.Seen || len(v.Report().Issuers()) != 1 {
 		t.Errorf("where the session is another claim: %+v", s)
+	}
+}
+
+func TestAnOddIdentifierIsNoMisprintOnceTokensHaveHadItsForm(t *testing.T) {
+	v := newVerifier(t, nil, nil, hsIssuer())
+	session := rescind.Key{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: "8.0"}
+	if v.Report().Misprint(session) == "" {
+		t.Error("before any token, a session that looks like a printed float counts as real")
+	}
+
+	must(v.Verify(signHS(hsHeader, payload(`"sid":"7.0"`))))
+	if flaw := v.Report().Misprint(session); flaw != "" {
+		t.Errorf("after a token with such a session, the identifier %s", flaw)
 	}
 }
 
