@@ -7,7 +7,6 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"rescind/bench/internal/report"
-	"rescind/internal/testing/proc"
 )
 
 // MaxLatency is the longest latency that can be recorded. Longer calls count as MaxLatency.
@@ -83,9 +82,3 @@ func (l ClosedLoop) Sample(ctx context.Context, r *report.Result, prefix string,
 
 // ThroughputColumns lists the figures that ClosedLoop.Sample records.
 var ThroughputColumns = []report.Label{{"per second", "per_second"}, {"p50 ms", "p50_ms"}, {"p99 ms", "p99_ms"}}
-
-// CPUTime returns the CPU time of this process without its children, or 0 if the system does not report it.
-func CPUTime() time.Duration {
-	own, _ := proc.Own()
-	return own
-}

@@ -38,7 +38,6 @@ type IDSource struct {
 	IDs     [IDChunk]string
 	texts   [IDChunk][IDLen]byte
 	Revoked int // the number of revoked identifiers in IDs
-	OneIn   uint64
 }
 
 // IDChunk is the number of identifiers that an IDSource generates at once.
@@ -46,7 +45,7 @@ const IDChunk = 256
 
 // NewIDSource returns a source for sets that hold the identifiers 0 to n-1.
 func NewIDSource(n int, seed uint64) *IDSource {
-	s := &IDSource{n: uint64(n), state: Scramble(seed), OneIn: RevokedOneIn}
+	s := &IDSource{n: uint64(n), state: Scramble(seed)}
 	for i := range s.texts {
 		s.texts[i] = idTemplate
 		s.IDs[i] = unsafe.String(&s.texts[i][0], IDLen)
@@ -61,8 +60,8 @@ func (s *IDSource) Next() {
 		s.state += 0x9e3779b97f4a7c15
 		x := Scramble(s.state)
 		i := x | 1<<63
-		if x%s.OneIn == 0 {
-			i = x / s.OneIn % s.n
+		if x%RevokedOneIn == 0 {
+			i = x / RevokedOneIn % s.n
 			s.Revoked++
 		}
 		binary.LittleEndian.PutUint64(s.texts[k][idOffset:], Scramble(i))

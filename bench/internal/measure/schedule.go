@@ -14,8 +14,8 @@ import (
 
 // OpenLoop calls f for 0 to n-1 at a fixed rate, each call in its own goroutine, and returns when all calls have
 // returned. A call starts on schedule even if earlier calls are still running, so a slow system does not get less load.
-// f receives the time at which its call was due. If ctx ends early, started is the number of calls made.
-func OpenLoop(ctx context.Context, rate, n int, f func(i int, due time.Time)) (started int, err error) {
+// f receives the time at which its call was due. If ctx ends early, OpenLoop returns its error.
+func OpenLoop(ctx context.Context, rate, n int, f func(i int, due time.Time)) error {
 	start := time.Now()
 	return OnSchedule(ctx, n, func(i int) time.Time {
 		return start.Add(time.Duration(i) * time.Second / time.Duration(rate))
@@ -23,27 +23,23 @@ func OpenLoop(ctx context.Context, rate, n int, f func(i int, due time.Time)) (s
 }
 
 // OnSchedule is like OpenLoop for any schedule. The times that dueAt returns must not decrease.
-func OnSchedule(
-	ctx context.Context, n int, dueAt func(i int) time.Time, f func(i int, due time.Time),
-) (started int, err error) {
+func OnSchedule(ctx context.Context, n int, dueAt func(i int) time.Time, f func(i int, due time.Time)) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for i := range n {
 		due := dueAt(i)
 		if !netfault.Sleep(ctx, time.Until(due)) {
-			return i, ctx.Err()
+			return ctx.Err()
 		}
 		calls.Go(func() { f(i, due) })
 	}
-	return n, nil
+	return nil
 }
 
 // Sleep waits for d, or until ctx ends.
 func Sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 	case <-ctx.Done():
 	}
 }

@@ -39,7 +39,7 @@ func serveCluster(t *testing.T, f *fixture.Fixture) (urls []string, adminFile, k
 	for _, n := range c.Nodes {
 		api, _, err := f.API(n, signer.Trust(), admin)
 		must(err)
-		addr, err := f.Serve("127.0.0.1:0", api.Handler())
+		addr, err := f.Serve(api.Handler())
 		must(err)
 		urls = append(urls, "http://"+addr)
 	}

@@ -97,7 +97,7 @@ func (p *localBench) measureBurst(ctx context.Context, transport string) error {
 			mostHeap[2*done.Load()/int64(n+1)].Observe(int64(heap[0].Value.Uint64()))
 		})()
 		began := time.Now()
-		_, err := measure.OpenLoop(ctx, burstRate, n, func(i int, _ time.Time) {
+		err := measure.OpenLoop(ctx, burstRate, n, func(i int, _ time.Time) {
 			mostCalls.Observe(calls.Add(1))
 			if err := fixture.Revoke(context.Background(), nodes[i%len(nodes)], strconv.Itoa(i)); err != nil {
 				fail(err)

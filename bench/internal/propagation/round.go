@@ -45,7 +45,7 @@ func NewRound(n, origins, nodes int, timeout time.Duration) *Round {
 func (c *Round) Run(ctx context.Context, rate int, send func(i, from int) error) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	_, err := measure.OpenLoop(ctx, rate, len(c.Trips), func(i int, due time.Time) {
+	err := measure.OpenLoop(ctx, rate, len(c.Trips), func(i int, due time.Time) {
 		if err := send(i, c.Trips[i].From); err != nil {
 			fail(err)
 		}

@@ -15,7 +15,6 @@ type Series struct {
 	Name   string // the display name
 	Prefix string // of its figures: "window.nats.n5."
 	Rounds []*Round
-	Only   func(from, to int) bool // which pairs of nodes count; nil: all
 }
 
 // To selects which arrivals of a message are counted.
@@ -46,12 +45,12 @@ func (s Series) Distribution(which To) report.Distribution {
 	return report.FromValues(s.Name, values, lost, limit)
 }
 
-// delays returns the delay in ms to each selected node, or infinity if the message never arrived. The delays are
+// delays returns the delay in ms to each other node, or infinity if the message never arrived. The delays are
 // rounded up to eleven significant bits, which limits the size of a plot.
 func (s Series) delays(t Trip) (ms []float64) {
 	for to, took := range t.Took {
 		switch {
-		case to == t.From || s.Only != nil && !s.Only(t.From, to):
+		case to == t.From:
 		case took == 0:
 			ms = append(ms, math.Inf(1))
 		default:
@@ -80,7 +79,7 @@ func (s Series) Lost() int { return int(s.Distribution(ToEach).Lost) }
 // ByRound returns the distribution of each round.
 func (s Series) ByRound(which To) (all []report.Distribution) {
 	for _, c := range s.Rounds {
-		all = append(all, Series{Rounds: []*Round{c}, Only: s.Only}.Distribution(which))
+		all = append(all, Series{Rounds: []*Round{c}}.Distribution(which))
 	}
 	return all
 }

@@ -54,11 +54,8 @@ func TestWhatIsMissingCounts(t *testing.T) {
 		if got := Max.Text(s.Distribution(ToLast)); got != "≥ 1,000" || s.Lost() != 1 {
 			t.Errorf("to the last node %s ms, with %d lost", got, s.Lost())
 		}
-		s.Only = func(_, to int) bool { return to == 1 }
-		for _, near := range []Series{s, s.Between(0, 1)} {
-			if got := Max.Text(near.Distribution(ToLast)); got != "2" {
-				t.Errorf("to node 1 %s ms", got)
-			}
+		if got := Max.Text(s.Between(0, 1).Distribution(ToLast)); got != "2" {
+			t.Errorf("to node 1 %s ms", got)
 		}
 	})
 }

@@ -25,8 +25,6 @@ type Workload struct {
 	IDBytes  int  // length of the identifiers
 	AckAll   bool // every revocation waits until all nodes hold it durably
 
-	// Acknowledged, if not nil, is called with each token whose Revoke has succeeded.
-	Acknowledged func(rescind.Token)
 }
 
 // Flags adds the flags of a load.
@@ -101,9 +99,6 @@ func (l Workload) Revoke(ctx context.Context, nodes []*cluster.Node, d time.Dura
 		defer cancel()
 		c.Call(i)
 		receipt, err := nodes[from].Revoke(ctx, rescind.Revocation{Key: l.Scopes.Key(i, t)}, ack)
-		if err == nil && l.Acknowledged != nil {
-			l.Acknowledged(t)
-		}
 		// A missing acknowledgement counts as a lost arrival.
 		if l.AckAll && (err == nil || errors.Is(err, rescind.ErrUnconfirmed)) {
 			c.Acked.Receipt(i, receipt, names)

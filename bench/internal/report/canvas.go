@@ -39,7 +39,6 @@ type chart struct {
 	Wide, Narrow   template.HTML
 	Empty          bool // Empty is set if there is nothing to draw.
 
-	extraHeight vg.Length // Both drawings are this much taller than their size.
 }
 
 // legendKey explains one line or one colour.
@@ -50,10 +49,10 @@ type legendKey struct {
 }
 
 // keyOf returns the legend's entry for the i-th series.
-func keyOf(i int, name string, dashed bool) legendKey {
+func keyOf(i int, name string) legendKey {
 	colour := "var(" + variable(seriesInk(i)) + ")"
 	// #nosec G203 -- the colour is built from constants
-	return legendKey{Name: name, Colour: template.CSS(colour), Dashed: dashed}
+	return legendKey{Name: name, Colour: template.CSS(colour), Dashed: i >= seriesColours}
 }
 
 // picture builds a plot for one size. It returns nil if there is nothing to draw.
@@ -83,7 +82,6 @@ var (
 
 // render returns the plot as an SVG element for use within a page.
 func (c chart) render(p *plot.Plot, s size) (template.HTML, error) {
-	s.height += c.extraHeight
 
 	// The outermost tick labels extend beyond the plot, so they need margins. A vertical axis provides the left one.
 	var left vg.Length

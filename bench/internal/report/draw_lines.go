@@ -25,7 +25,7 @@ func (p Lines) chart() (chart, error) {
 
 func legendOfLines(lines []Line) (keys []legendKey) {
 	for i, l := range lines {
-		keys = append(keys, keyOf(i, l.Name, l.Dashed || i >= seriesColours))
+		keys = append(keys, keyOf(i, l.Name))
 	}
 	return keys
 }
@@ -56,7 +56,7 @@ func addLines(p *plot.Plot, xa, ya Axis, lines []Line) bool {
 	}
 	for i, l := range lines {
 		points := series(l, l.Y)
-		addLine(p, points, stroke(i, l.Dashed))
+		addLine(p, points, stroke(i, false))
 		if l.Points || len(points) == 1 {
 			addPoints(p, points, i, draw.CircleGlyph{})
 		}

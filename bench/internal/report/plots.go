@@ -28,16 +28,14 @@ type Lines struct {
 	Lines   []Line `json:"lines"`
 }
 
-// Add appends a point to the line of that name, which begins with it if it is new. It returns the line, which
-// may be changed until the next call.
-func (p *Lines) Add(name string, x, y float64) *Line {
+// Add appends a point to the line with that name. It creates the line if there is none.
+func (p *Lines) Add(name string, x, y float64) {
 	i := slices.IndexFunc(p.Lines, func(l Line) bool { return l.Name == name })
 	if i < 0 {
 		i, p.Lines = len(p.Lines), append(p.Lines, Line{Name: name, Points: true})
 	}
 	l := &p.Lines[i]
 	l.X, l.Y = append(l.X, x), append(l.Y, y)
-	return l
 }
 
 // Line is a series of points with X ascending.
@@ -50,7 +48,6 @@ type Line struct {
 	Low  []float64 `json:"low,omitempty"`
 	High []float64 `json:"high,omitempty"`
 
-	Dashed bool `json:"dashed,omitempty"` // a goal, a model, an alternative
 	Points bool `json:"points,omitempty"` // marks where the values are
 	Steps  bool `json:"steps,omitempty"`  // each value holds until the next
 }

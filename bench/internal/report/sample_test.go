@@ -56,7 +56,6 @@ func sample() *Result {
 			},
 			{
 				Name: "map", X: []float64{1e3, 1e4, 1e5, 1e6, 1e7}, Y: []float64{30, 45, 90, 160, 260}, Points: true,
-				Dashed: true,
 			},
 		}})
 	return r

@@ -1,7 +1,7 @@
 // Command sessionapp is the replica that the system tests of sessions run. It logs any user in, without a password.
 // Its routes and variables are those of examples/sessions.
 //
-// This file is also built against release 0.7, so it may use only what that release has.
+// This file is also built against the last release, so it may use only what that release has.
 package main
 
 import (

@@ -74,7 +74,7 @@ func (c localCluster) site(ctx context.Context, f *fixture.Fixture) (*loadSite, 
 		if c.tamper != nil {
 			h = c.tamper(i, h)
 		}
-		addr, err := f.Serve("127.0.0.1:0", h)
+		addr, err := f.Serve(h)
 		if err != nil {
 			return nil, err
 		}

@@ -89,7 +89,7 @@ func (d *driver) run(ctx context.Context, rate, n int) (took time.Duration, err 
 		}
 	})()
 	began := time.Now()
-	_, err = measure.OpenLoop(ctx, rate, n, func(_ int, due time.Time) { d.one(ctx, due) })
+	err = measure.OpenLoop(ctx, rate, n, func(_ int, due time.Time) { d.one(ctx, due) })
 	return time.Since(began), err
 }
 

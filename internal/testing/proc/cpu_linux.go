@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// CPU returns how long the processes, and the children of each, have been
-// running on a processor. Those that have ended do not count.
+// CPU returns the processor time that the processes and their children have used. A process that has ended does not
+// count.
 func CPU(ids ...int) (total time.Duration, err error) {
 	for _, id := range ids {
 		all, err := children(id)
@@ -18,7 +18,7 @@ func CPU(ids ...int) (total time.Duration, err error) {
 			return 0, err
 		}
 		for _, one := range append(all, id) {
-			d, err := running(one)
+			d, err := OwnCPU(one)
 			if err != nil {
 				return 0, err
 			}
@@ -28,8 +28,9 @@ func CPU(ids ...int) (total time.Duration, err error) {
 	return total, nil
 }
 
-// running adds up the threads: schedstat begins with nanoseconds on a processor.
-func running(id int) (total time.Duration, err error) {
+// OwnCPU is like CPU for one process, without its children. The file schedstat of each thread begins with that
+// thread's nanoseconds on a processor.
+func OwnCPU(id int) (total time.Duration, err error) {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", id))
 	if err != nil {
 		return 0, err
@@ -49,8 +50,8 @@ func running(id int) (total time.Duration, err error) {
 	return total, nil
 }
 
-// children returns the processes that id has started. Not every kernel lists them
-// in one file, so the parent of each process is looked at.
+// children returns the processes that id has started. Not every kernel lists them in one file, so children reads the
+// parent of every process.
 func children(id int) (ids []int, err error) {
 	files, err := filepath.Glob("/proc/[0-9]*/stat")
 	if err != nil {
@@ -72,27 +73,4 @@ func children(id int) (ids []int, err error) {
 		}
 	}
 	return ids, nil
-}
-
-// Own returns how long this process has been running on a processor, without its
-// children.
-func Own() (time.Duration, error) { return running(os.Getpid()) }
-
-// Usage returns how long a process has been running on a processor, and how often its threads have gone to sleep,
-// and so have had to be woken. Its children do not count.
-func Usage(id int) (cpu time.Duration, wakeups int, err error) {
-	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", id)) // the pattern is well-formed
-	if len(files) == 0 {
-		return 0, 0, fmt.Errorf("process %d has ended", id)
-	}
-	for _, f := range files {
-		b, _ := os.ReadFile(f) // the thread may have ended
-		_, rest, _ := strings.Cut(string(b), "\nvoluntary_ctxt_switches:")
-		var n int
-		if _, err := fmt.Sscan(rest, &n); err == nil {
-			wakeups += n
-		}
-	}
-	cpu, err = running(id)
-	return cpu, wakeups, err
 }

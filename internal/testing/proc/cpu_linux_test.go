@@ -17,7 +17,7 @@ func TestCPU(t *testing.T) {
 		}
 	})
 	err := p.Await(t.Context(), time.Minute, func(context.Context) bool {
-		own, err1 := running(p.ID())
+		own, err1 := OwnCPU(p.ID())
 		used, err2 := CPU(p.ID())
 		return err1 == nil && err2 == nil && used > own+30*time.Millisecond
 	})

@@ -14,12 +14,9 @@ import (
 	"time"
 )
 
-// NodeProgram returns the path of the program rescind: the one that is named, or
-// lies beside this one or on the PATH, or else is built in dir from the sources.
-func NodeProgram(ctx context.Context, named, dir string) (string, error) {
-	if named != "" {
-		return named, nil
-	}
+// NodeProgram returns the path of the program rescind. It looks beside this executable, then builds the program in dir,
+// and as a last resort looks on the PATH.
+func NodeProgram(ctx context.Context, dir string) (string, error) {
 	if self, err := os.Executable(); err == nil {
 		beside := filepath.Join(filepath.Dir(self), "rescind")
 		if _, err := os.Stat(beside); err == nil {
@@ -36,7 +33,7 @@ func NodeProgram(ctx context.Context, named, dir string) (string, error) {
 	}
 }
 
-// NodeFiles are what the processes of one cluster have in common.
+// NodeFiles holds the files that the processes of one cluster share.
 type NodeFiles struct {
 	program, dir string
 	Key          []byte // of the cluster
@@ -47,10 +44,8 @@ type NodeFiles struct {
 func NewNodeFiles(program, dir, issuer, audience, alg string, jwks []byte) (*NodeFiles, error) {
 	f := &NodeFiles{program: program, dir: dir, Key: make([]byte, 32), Admin: rand.Text()}
 	rand.Read(f.Key) // never fails
-	issuers := fmt.Sprintf("- issuer: %s\n  algorithms: [%s]\n  jwks-file: %s\n", issuer, alg, f.path("jwks.json"))
-	if audience != "" {
-		issuers += fmt.Sprintf("  audience: [%s]\n", audience)
-	}
+	issuers := fmt.Sprintf("- issuer: %s\n  algorithms: [%s]\n  jwks-file: %s\n  audience: [%s]\n",
+		issuer, alg, f.path("jwks.json"), audience)
 	for name, content := range map[string]string{
 		"cluster.key": base64.StdEncoding.EncodeToString(f.Key) + "\n", "admin.token": f.Admin + "\n",
 		"jwks.json": string(jwks), "issuers.yaml": issuers,
@@ -64,7 +59,7 @@ func NewNodeFiles(program, dir, issuer, audience, alg string, jwks []byte) (*Nod
 
 func (f *NodeFiles) path(name string) string { return filepath.Join(f.dir, name) }
 
-// Command returns "rescind serve" with the settings that all have, and more.
+// Command returns "rescind serve" with the shared settings, followed by the flags in more.
 func (f *NodeFiles) Command(name, addr string, more ...string) []string {
 	return append([]string{
 		f.program, "serve", "--node.name", name, "--http.addr", addr, "--data.dir", f.path(name),
@@ -75,7 +70,7 @@ func (f *NodeFiles) Command(name, addr string, more ...string) []string {
 	}, more...)
 }
 
-// Get returns the status, 0 if there was no answer.
+// Get requests url, and returns the status. The status is 0 if there was no answer.
 func Get(ctx context.Context, client *http.Client, url string) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

@@ -106,7 +106,7 @@ func (m *Missing) Error() string { return m.What }
 // Find returns the path of a program, from PATH or a directory that matches one of the patterns. Where it is missing,
 // and this process is root on a machine with apt-get, it installs the Debian package. The error is *Missing.
 func Find(ctx context.Context, program, pkg string, patterns ...string) (string, error) {
-	if path := look(program, patterns); path != "" {
+	if path := Look(program, patterns); path != "" {
 		return path, nil
 	}
 	apt, err := exec.LookPath("apt-get")
@@ -120,13 +120,14 @@ func Find(ctx context.Context, program, pkg string, patterns ...string) (string,
 			fmt.Sprintf("%s is not installed, and apt-get install %s failed: %s", program, pkg, lastLine(out)),
 		}
 	}
-	if path := look(program, patterns); path != "" {
+	if path := Look(program, patterns); path != "" {
 		return path, nil
 	}
 	return "", &Missing{fmt.Sprintf("%s has no %s", pkg, program)}
 }
 
-func look(program string, patterns []string) string {
+// Look returns the path of a program in the first directory that matches a pattern and has it, or on the PATH, or "".
+func Look(program string, patterns []string) string {
 	for _, p := range patterns {
 		found, _ := filepath.Glob(filepath.Join(p, program)) // the patterns are ours
 		if len(found) > 0 {

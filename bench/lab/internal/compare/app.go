@@ -17,8 +17,6 @@ import (
 
 	"rescind/bench/internal/fixture"
 	"rescind/guard"
-	"rescind/guard/auto"
-	"rescind/guard/sqlguard"
 	"rescind/token"
 )
 
@@ -45,38 +43,29 @@ func logIn(signer *fixture.Signer, user int) (string, error) {
 
 func sessionOf(user int) string { return fixture.TokenID(uint64(user)) }
 
+// guardOpener is auto.Open or sqlguard.Open.
+type guardOpener func(context.Context, guard.Config) (*guard.Guard, error)
+
 // guardedApp returns the application with a guard from openGuard.
-func guardedApp(ctx context.Context, f *fixture.Fixture, signer *fixture.Signer, environ []string) (app, error) {
-	g, err := openGuard(ctx, f, signer, environ)
+func guardedApp(
+	ctx context.Context, f *fixture.Fixture, open guardOpener, signer *fixture.Signer, environ []string,
+) (app, error) {
+	g, err := openGuard(ctx, f, open, signer, environ)
 	if err != nil {
 		return app{}, err
 	}
 	return appOf(g), nil
 }
 
-// sqlguardApp returns the application with a guard from sqlguard.Open. The guard closes with f.
-func sqlguardApp(ctx context.Context, f *fixture.Fixture, signer *fixture.Signer, environ []string) (app, error) {
-	db, err := openPool(f, environ)
-	if err != nil {
-		return app{}, err
-	}
-	g, err := sqlguard.Open(ctx, guardConfig(db, signer, environ))
-	if err != nil {
-		return app{}, err
-	}
-	f.DeferErr(g.Close)
-	return appOf(g), nil
-}
-
-// openGuard calls auto.Open with the given variables. The guard closes with f.
+// openGuard calls open with the given variables. The guard closes with f.
 func openGuard(
-	ctx context.Context, f *fixture.Fixture, signer *fixture.Signer, environ []string,
+	ctx context.Context, f *fixture.Fixture, open guardOpener, signer *fixture.Signer, environ []string,
 ) (*guard.Guard, error) {
 	db, err := openPool(f, environ)
 	if err != nil {
 		return nil, err
 	}
-	g, err := auto.Open(ctx, guardConfig(db, signer, environ))
+	g, err := open(ctx, guardConfig(db, signer, environ))
 	if err == nil {
 		f.DeferErr(g.Close)
 	}

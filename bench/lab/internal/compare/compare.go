@@ -24,7 +24,6 @@ type settings struct {
 	users   report.Numbers // active users of the middleware
 	window  time.Duration  // A logout must be in effect everywhere within this time.
 	leak    time.Duration  // how long tokens are logged out while checks run
-	program string         // the path of the program rescind
 }
 
 // Run compares ways to refuse logged-out tokens.
@@ -40,7 +39,6 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs.Var(&s.users, "users", "`numbers` of active users of the middleware, separated by commas")
 	fs.DurationVar(&s.window, "window", time.Second,
 		"a token counts as leaked if it is accepted this long after its logout")
-	fs.StringVar(&s.program, "node-program", "", fixture.ProgramUsage)
 	r.Quick(fs, "5 short rounds, within a minute", func() {
 		s.rounds = 5
 		s.slice = 60 * time.Millisecond

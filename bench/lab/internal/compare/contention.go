@@ -83,7 +83,8 @@ func (c *contention) parse(args []string) error {
 	for name := range strings.SplitSeq(*servers, ",") {
 		kind, isKnown := kindWithKey(name)
 		if !isKnown || slices.Contains(c.servers, kind) {
-			return errors.New("use --servers with mariadb, postgres or both" + mysqlHint)
+			return errors.New("use --servers with mariadb, postgres or both; " +
+				"mysql replaces mariadb if SQLTEST_MYSQL names the directory of MySQL's programs")
 		}
 		c.servers = append(c.servers, kind)
 	}

@@ -72,9 +72,6 @@ func serverKey(kind sqltest.Kind) string {
 	return string(kind)
 }
 
-// mysqlHint ends the message about an unknown server.
-const mysqlHint = "; mysql replaces mariadb if SQLTEST_MYSQL names the directory of MySQL's programs"
-
 // kindWithKey reverses serverKey.
 func kindWithKey(key string) (_ sqltest.Kind, isKnown bool) {
 	for kind := range dialects {

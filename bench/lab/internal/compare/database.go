@@ -8,7 +8,6 @@ import (
 	"database/sql"
 	"encoding/base64"
 	"slices"
-	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -39,10 +38,9 @@ func newDatabase(ctx context.Context, f *fixture.Fixture, r *report.Result) (*da
 		return nil, err
 	}
 	db := &database{server: server, environ: sharedVariables(postgresURL(server.Addr))}
-	if db.admin, err = pgxpool.New(ctx, postgresURL(server.Addr)); err != nil {
+	if db.admin, err = openPgxPool(ctx, f, postgresURL(server.Addr)); err != nil {
 		return nil, err
 	}
-	f.Defer(db.admin.Close)
 	if err := notePostgresVersion(ctx, r, db.admin); err != nil {
 		return nil, err
 	}
@@ -72,21 +70,6 @@ func replicaVariables(shared []string, gossip bool) ([]string, error) {
 	return append(slices.Clone(shared), "RESCIND_GOSSIP_BIND="+addr), err
 }
 
-// statements counts the statements that this process has sent to PostgreSQL through openPool.
-var statements statementCounter
-
-// statementCounter is a pgx.QueryTracer.
-type statementCounter struct{ atomic.Int64 }
-
-func (c *statementCounter) TraceQueryStart(
-	ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData,
-) context.Context {
-	c.Add(1)
-	return ctx
-}
-
-func (*statementCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
-
 // openPool returns the application's pool with the defaults of database/sql, or nil if environ names no database.
 func openPool(f *fixture.Fixture, environ []string) (*sql.DB, error) {
 	url := fixture.LookUpVariable(environ, databaseVariable)
@@ -100,24 +83,21 @@ func openPool(f *fixture.Fixture, environ []string) (*sql.DB, error) {
 		}
 		return db, err
 	}
+
 	cfg, err := pgx.ParseConfig(url)
 	if err != nil {
 		return nil, err
 	}
-	cfg.Tracer = &statements
 	db := stdlib.OpenDB(*cfg)
 	f.DeferErr(db.Close)
 	return db, nil
 }
 
-// openBlacklist returns the list of a replica that queries a table for each request.
-func openBlacklist(ctx context.Context, f *fixture.Fixture, environ []string) (b postgresTable, err error) {
-	cfg, err := pgxpool.ParseConfig(fixture.LookUpVariable(environ, databaseVariable))
-	if err != nil {
-		return b, err
+// openPgxPool returns a pool with the defaults of pgx. The pool closes with f.
+func openPgxPool(ctx context.Context, f *fixture.Fixture, url string) (*pgxpool.Pool, error) {
+	pool, err := pgxpool.New(ctx, url)
+	if err == nil {
+		f.Defer(pool.Close)
 	}
-	if b.pool, err = pgxpool.NewWithConfig(ctx, cfg); err == nil {
-		f.Defer(b.pool.Close)
-	}
-	return b, err
+	return pool, err
 }

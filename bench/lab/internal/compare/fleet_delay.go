@@ -22,13 +22,11 @@ type logoutCall struct {
 	err           error
 }
 
-// makeLogouts logs the tokens out on schedule. The nodes take turns, and each call may take up to timeout.
-func makeLogouts(
-	ctx context.Context, nodes []localList, ids []string, rate int, timeout time.Duration,
-) ([]logoutCall, error) {
+// makeLogouts logs the tokens out on schedule. The nodes take turns, and each call may take up to delayTimeout.
+func makeLogouts(ctx context.Context, nodes []localList, ids []string, rate int) ([]logoutCall, error) {
 	calls := make([]logoutCall, len(ids))
-	_, err := measure.OpenLoop(ctx, rate, len(ids), func(i int, due time.Time) {
-		ctx, cancel := context.WithDeadline(ctx, due.Add(timeout))
+	err := measure.OpenLoop(ctx, rate, len(ids), func(i int, due time.Time) {
+		ctx, cancel := context.WithDeadline(ctx, due.Add(delayTimeout))
 		defer cancel()
 		err := nodes[i%len(nodes)].logout(ctx, ids[i])
 		calls[i] = logoutCall{id: ids[i], due: due, returned: time.Now(), err: err}
@@ -36,14 +34,11 @@ func makeLogouts(
 	return calls, err
 }
 
-// waitFor polls until ok returns true, the limit has passed or ctx ends. It returns the last result of ok.
-func waitFor(ctx context.Context, limit time.Duration, ok func() bool) bool {
-	for end := time.Now().Add(limit); !ok(); measure.Sleep(ctx, 5*time.Millisecond) {
-		if ctx.Err() != nil || time.Now().After(end) {
-			return false
-		}
+// waitFor polls until ok returns true, the limit has passed or ctx ends.
+func waitFor(ctx context.Context, limit time.Duration, ok func() bool) {
+	for end := time.Now().Add(limit); !ok() && ctx.Err() == nil && time.Now().Before(end); {
+		measure.Sleep(ctx, 5*time.Millisecond)
 	}
-	return true
 }
 
 // measureDelays runs the rounds. A system's servers and nodes run only during its own turn, so that they use no CPU
@@ -97,7 +92,7 @@ func deliver(ctx context.Context, nodes []localList, ids []string, rate int) ([]
 	for i, node := range nodes {
 		want[i] = node.held() + len(ids)
 	}
-	calls, err := makeLogouts(ctx, nodes, ids, rate, delayTimeout)
+	calls, err := makeLogouts(ctx, nodes, ids, rate)
 	done := 0
 	waitFor(ctx, delayTimeout, func() bool {
 		for done < len(nodes) && nodes[done].held() >= want[done] {

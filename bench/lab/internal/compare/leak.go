@@ -79,7 +79,7 @@ func (t *leakTrial) run(ctx context.Context) error {
 		defer measure.Every(leakEvery, func() { t.check(ctx, i, t.pick()) })()
 	}
 	errs := make([]error, t.logouts)
-	_, err := measure.OpenLoop(ctx, leakRate, t.logouts, func(i int, _ time.Time) { errs[i] = t.logOut(ctx, i) })
+	err := measure.OpenLoop(ctx, leakRate, t.logouts, func(i int, _ time.Time) { errs[i] = t.logOut(ctx, i) })
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return err
 	}

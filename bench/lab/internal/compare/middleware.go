@@ -17,6 +17,7 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
+	"rescind/guard/auto"
 	"rescind/internal/testing/proc"
 )
 
@@ -95,7 +96,7 @@ func (c *comparison) timeApps(ctx context.Context, f *fixture.Fixture, row middl
 	if err != nil {
 		return err
 	}
-	ours, err := guardedApp(ctx, f, signer, row.environ())
+	ours, err := guardedApp(ctx, f, auto.Open, signer, row.environ())
 	if err != nil {
 		return err
 	}

@@ -93,10 +93,9 @@ func (c *comparison) startPostgres(ctx context.Context) error {
 	}
 	var tables [2]postgresTable
 	for i := range tables {
-		if tables[i].pool, err = pgxpool.New(ctx, postgresURL(server.Addr)); err != nil {
+		if tables[i].pool, err = openPgxPool(ctx, c.f, postgresURL(server.Addr)); err != nil {
 			return err
 		}
-		c.f.Defer(tables[i].pool.Close)
 	}
 	if err := notePostgresVersion(ctx, c.r, tables[0].pool); err != nil {
 		return err

@@ -22,8 +22,8 @@ const (
 	allDatabaseTrials   = usualDatabaseTrials + "," + largeTrial
 	databasePrefix      = "replicas.database."
 
-	idleReplicas = 50
-	smallLog     = 1000 // records
+	maxIdleReplicas = 50
+	smallLog        = 1000 // records
 )
 
 // statementsRun reads a counter of PostgreSQL. Each statement of a replica is a transaction.
@@ -67,10 +67,9 @@ func (b *replicasBench) addDatabaseTrials(ctx context.Context, steps *report.Ste
 		case "next":
 			b.addTrial(steps, name, b.nextGrid(prefix), b.nextRows(ctx))
 		case "idle":
-			replicas := min(idleReplicas, slices.Max(b.sizes))
-			b.addTrial(steps, name, idleGrid(prefix, replicas), b.idleRows(ctx, replicas))
+			b.addTrial(steps, name, idleGrid(prefix, b.idleReplicas()), b.storedRows(ctx, b.measureIdle))
 		case "start":
-			b.addTrial(steps, name, startGrid(prefix), b.startRows(ctx))
+			b.addTrial(steps, name, startGrid(prefix), b.storedRows(ctx, b.measureStart))
 		case largeTrial: // Its processes have steps of their own.
 		}
 	}
@@ -127,16 +126,25 @@ func idleGrid(prefix string, replicas int) report.Grid {
 	}
 }
 
-// idleRows returns a row for each number of stored records.
-func (b *replicasBench) idleRows(ctx context.Context, replicas int) (rows []trialRow) {
+// storedRows returns a row for each number of stored records. The trial gets a database that holds those records.
+func (b *replicasBench) storedRows(
+	ctx context.Context, trial func(ctx context.Context, prefix string, d *deployment, records int) error,
+) (rows []trialRow) {
 	for _, records := range b.stored {
 		run := func(f *fixture.Fixture, prefix string) error {
-			return b.measureIdle(ctx, f, prefix, b.rescindOnPostgres(), replicas, records)
+			d, err := startFilled(ctx, f, b.rescindOnPostgres(), records)
+			if err != nil {
+				return err
+			}
+			return trial(ctx, prefix, d, records)
 		}
 		rows = append(rows, trialRow{name: fmt.Sprint(records, " records"), key: fmt.Sprint(records), measure: run})
 	}
 	return rows
 }
+
+// idleReplicas returns how many replicas measureIdle starts.
+func (b *replicasBench) idleReplicas() int { return min(maxIdleReplicas, slices.Max(b.sizes)) }
 
 func startGrid(prefix string) report.Grid {
 	return report.Grid{
@@ -146,25 +154,9 @@ func startGrid(prefix string) report.Grid {
 	}
 }
 
-// startRows returns a row for each number of stored records.
-func (b *replicasBench) startRows(ctx context.Context) (rows []trialRow) {
-	for _, records := range b.stored {
-		run := func(f *fixture.Fixture, prefix string) error {
-			return b.measureStart(ctx, f, prefix, b.rescindOnPostgres(), records)
-		}
-		rows = append(rows, trialRow{name: fmt.Sprint(records, " records"), key: fmt.Sprint(records), measure: run})
-	}
-	return rows
-}
-
 // measureIdle records what idle replicas cost. The database counts their statements, as each is a transaction.
-func (b *replicasBench) measureIdle(
-	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, replicas, records int,
-) error {
-	d, err := startFilled(ctx, f, s, records)
-	if err != nil {
-		return err
-	}
+func (b *replicasBench) measureIdle(ctx context.Context, prefix string, d *deployment, _ int) error {
+	replicas := b.idleReplicas()
 	if _, err := d.add(ctx, replicas); err != nil {
 		return err
 	}
@@ -181,6 +173,7 @@ func (b *replicasBench) measureIdle(
 		r.at = time.Now()
 		r.database, _ = proc.CPU(d.database.server.ID()) // The result is 0 if the system does not report it.
 		r.replicas = d.cpu()                             // The database is not among d.servers.
+		var err error
 		r.statements, err = d.database.number(ctx, statementsRun)
 		if err != nil {
 			return err
@@ -197,13 +190,7 @@ func (b *replicasBench) measureIdle(
 }
 
 // measureStart records how long a replica takes to start when no other runs.
-func (b *replicasBench) measureStart(
-	ctx context.Context, f *fixture.Fixture, prefix string, s replicaSystem, records int,
-) error {
-	d, err := startFilled(ctx, f, s, records)
-	if err != nil {
-		return err
-	}
+func (b *replicasBench) measureStart(ctx context.Context, prefix string, d *deployment, records int) error {
 	for range b.rounds {
 		added, err := d.add(ctx, 1)
 		if err != nil {

@@ -15,10 +15,12 @@ import (
 	"rescind/internal/testing/sqltest"
 )
 
+// sessionsPrefix begins the name of each figure.
+const sessionsPrefix = "sessions.postgres."
+
 // sessionsBench is one run of lab sessions.
 type sessionsBench struct {
-	r    *report.Result
-	kind sqltest.Kind
+	r *report.Result
 
 	rounds int
 	calls  int // A round makes this many calls of each operation that uses the database.
@@ -34,7 +36,7 @@ type sessionsBench struct {
 }
 
 // Sessions measures requests, logins, refreshes and lists of package guard/sessions, beside a hand-written table of
-// sessions in the same server.
+// sessions in the same PostgreSQL server.
 func Sessions(ctx context.Context, args []string, r *report.Result) error {
 	b := &sessionsBench{r: r}
 	if err := b.parse(args); err != nil {
@@ -55,9 +57,8 @@ func Sessions(ctx context.Context, args []string, r *report.Result) error {
 	})
 }
 
-func (b *sessionsBench) parse(args []string) (err error) {
+func (b *sessionsBench) parse(args []string) error {
 	fs := flag.NewFlagSet("sessions", flag.ContinueOnError)
-	server := fs.String("server", string(sqltest.Postgres), "the database server: postgres, mariadb or mysql")
 	fs.IntVar(&b.rounds, "rounds", 25, "rounds; the tables show the median of each figure")
 	fs.IntVar(&b.calls, "calls", 100, "logins, refreshes and lists in a round, of each kind")
 	fs.IntVar(&b.rows, "rows", 100_000, "sessions in each table")
@@ -69,22 +70,13 @@ func (b *sessionsBench) parse(args []string) (err error) {
 		return err
 	}
 
-	var isKnown bool
-	b.kind, isKnown = kindWithKey(*server)
 	switch {
-	case !isKnown:
-		return errors.New("use --server with postgres or mariadb" + mysqlHint)
 	case min(b.rounds, b.calls) < 1:
 		return errors.New("use positive values for --rounds and --calls")
 	case b.rows < b.leastRows():
 		return fmt.Errorf("use at least %d for --rows, or fewer --rounds or --calls", b.leastRows())
 	}
 	return nil
-}
-
-// figure returns the full name of one of this run's figures.
-func (b *sessionsBench) figure(name string) string {
-	return fmt.Sprintf("sessions.%s.%s", serverKey(b.kind), name)
 }
 
 // measureRounds lets the operations take turns.
@@ -111,7 +103,6 @@ func (b *sessionsBench) sample(op operation) error {
 	runtime.GC() // Otherwise one operation would pay for another's garbage.
 	times := make([]float64, op.batches)
 
-	before := statements.Load()
 	for i := range times {
 		began := time.Now()
 		for range op.batchSize {
@@ -121,16 +112,6 @@ func (b *sessionsBench) sample(op operation) error {
 		}
 		times[i] = float64(time.Since(began)) / float64(op.batchSize)
 	}
-	sent := statements.Load() - before
-
-	calls := float64(op.batches * op.batchSize)
-	prefix := b.figure(op.key + ".")
-	b.r.Sample(prefix+"ns", report.Median(times))
-	if b.kind == sqltest.Postgres { // Only pgx reports its statements.
-		b.r.Sample(prefix+"statements", wholePerCall(sent, calls))
-	}
+	b.r.Sample(sessionsPrefix+op.key+".ns", report.Median(times))
 	return nil
 }
-
-// wholePerCall rounds down, because the count includes the little that the guards do in the background.
-func wholePerCall(count int64, calls float64) float64 { return float64(count / int64(calls)) }

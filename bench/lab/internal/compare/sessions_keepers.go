@@ -16,7 +16,6 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/guard"
 	"rescind/guard/sessions"
-	"rescind/internal/testing/sqltest"
 )
 
 // All sessions have these values.
@@ -30,7 +29,7 @@ const (
 var errNoSession = errors.New("the session is not there")
 
 // userSession is what a client has of its session.
-type userSession struct{ id, access, refresh string }
+type userSession struct{ access, refresh string }
 
 // sessionKeeper keeps each session in one row of a table.
 type sessionKeeper interface {
@@ -61,54 +60,20 @@ func (m *managedSessions) list(ctx context.Context, user string) ([]sessions.Ses
 }
 
 func clientOf(tokens sessions.Tokens) userSession {
-	return userSession{id: tokens.SessionID, access: tokens.AccessToken, refresh: tokens.RefreshToken}
+	return userSession{access: tokens.AccessToken, refresh: tokens.RefreshToken}
 }
 
-// plainStatements holds the SQL of the hand-written table. Its times are in Unix seconds. No index has a column that
-// a refresh changes.
-type plainStatements struct {
-	create                               []string
-	insert, rotate, userOf, list, remove string
-}
-
-var plainSQL = map[sqltest.Kind]plainStatements{
-	sqltest.Postgres: {
-		create: []string{
-			`CREATE TABLE app_sessions (id text PRIMARY KEY, user_id text NOT NULL, device text NOT NULL,
-				ip text NOT NULL, token_hash bytea NOT NULL, logged_in_at bigint NOT NULL, refreshed_at bigint NOT NULL,
-				expires_at bigint NOT NULL)`,
-			`CREATE INDEX ON app_sessions (user_id)`,
-		},
-		insert: `INSERT INTO app_sessions VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
-		rotate: `UPDATE app_sessions SET token_hash = $1, refreshed_at = $2
-			WHERE id = $3 AND token_hash = $4 AND expires_at > $5 RETURNING user_id`,
-		userOf: `SELECT user_id FROM app_sessions WHERE id = $1 AND expires_at > $2`,
-		list: `SELECT id, device, ip, logged_in_at, refreshed_at FROM app_sessions
-			WHERE user_id = $1 AND expires_at > $2 ORDER BY logged_in_at DESC`,
-		remove: `DELETE FROM app_sessions WHERE id = $1`,
-	},
-	sqltest.MariaDB: {
-		create: []string{
-			`CREATE TABLE app_sessions (id varbinary(32) PRIMARY KEY, user_id varbinary(255) NOT NULL,
-				device varchar(256) NOT NULL, ip varchar(64) NOT NULL, token_hash binary(32) NOT NULL,
-				logged_in_at bigint NOT NULL, refreshed_at bigint NOT NULL, expires_at bigint NOT NULL,
-				INDEX (user_id)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4`,
-		},
-		insert: `INSERT INTO app_sessions VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
-		rotate: `UPDATE app_sessions SET token_hash = ?, refreshed_at = ?
-			WHERE id = ? AND token_hash = ? AND expires_at > ?`,
-		userOf: `SELECT user_id FROM app_sessions WHERE id = ? AND expires_at > ?`,
-		list: `SELECT id, device, ip, logged_in_at, refreshed_at FROM app_sessions
-			WHERE user_id = ? AND expires_at > ? ORDER BY logged_in_at DESC`,
-		remove: `DELETE FROM app_sessions WHERE id = ?`,
-	},
-}
+// plainSchema creates the hand-written table. Its times are in Unix seconds. No index has a column that a refresh
+// changes.
+const plainSchema = `CREATE TABLE app_sessions (id text PRIMARY KEY, user_id text NOT NULL, device text NOT NULL,
+		ip text NOT NULL, token_hash bytea NOT NULL, logged_in_at bigint NOT NULL, refreshed_at bigint NOT NULL,
+		expires_at bigint NOT NULL);
+	CREATE INDEX ON app_sessions (user_id)`
 
 // plainSessions is the table that a careful team would write by hand. A refresh token is the session's ID and a
 // secret, of which the row holds the hash. The table has no limit on devices, and does not recognise a retry or a
 // theft.
 type plainSessions struct {
-	kind    sqltest.Kind
 	signer  *fixture.Signer
 	clients []userSession
 
@@ -116,14 +81,9 @@ type plainSessions struct {
 }
 
 // newPlainSessions creates the table, and prepares its statements. They close with db.
-func newPlainSessions(
-	ctx context.Context, db *sql.DB, kind sqltest.Kind, signer *fixture.Signer,
-) (*plainSessions, error) {
-	texts := plainSQL[kind]
-	for _, text := range texts.create {
-		if _, err := db.ExecContext(ctx, text); err != nil {
-			return nil, err
-		}
+func newPlainSessions(ctx context.Context, db *sql.DB, signer *fixture.Signer) (*plainSessions, error) {
+	if _, err := db.ExecContext(ctx, plainSchema); err != nil {
+		return nil, err
 	}
 
 	var failures error
@@ -133,13 +93,14 @@ func newPlainSessions(
 		return statement
 	}
 	p := &plainSessions{
-		kind:         kind,
-		signer:       signer,
-		insertRow:    prepare(texts.insert),
-		rotateRow:    prepare(texts.rotate),
-		selectUser:   prepare(texts.userOf),
-		selectOfUser: prepare(texts.list),
-		deleteRow:    prepare(texts.remove),
+		signer:    signer,
+		insertRow: prepare(`INSERT INTO app_sessions VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`),
+		rotateRow: prepare(`UPDATE app_sessions SET token_hash = $1, refreshed_at = $2
+			WHERE id = $3 AND token_hash = $4 AND expires_at > $5 RETURNING user_id`),
+		selectUser: prepare(`SELECT user_id FROM app_sessions WHERE id = $1 AND expires_at > $2`),
+		selectOfUser: prepare(`SELECT id, device, ip, logged_in_at, refreshed_at FROM app_sessions
+			WHERE user_id = $1 AND expires_at > $2 ORDER BY logged_in_at DESC`),
+		deleteRow: prepare(`DELETE FROM app_sessions WHERE id = $1`),
 	}
 	return p, failures
 }
@@ -159,36 +120,13 @@ func (p *plainSessions) login(ctx context.Context, user string) (userSession, er
 func (p *plainSessions) refresh(ctx context.Context, refreshToken string) (userSession, error) {
 	id, presented, _ := strings.Cut(refreshToken, ".")
 	next := rand.Text()
-	user, err := p.rotate(ctx, id, presented, next)
+	now := time.Now().Unix()
+	var user string
+	err := p.rotateRow.QueryRowContext(ctx, hashOfSecret(next), now, id, hashOfSecret(presented), now).Scan(&user)
 	if err != nil {
 		return userSession{}, err
 	}
 	return p.mint(user, id, next)
-}
-
-// rotate replaces the secret of a session, and returns its user. An UPDATE of MariaDB returns no columns, so the user
-// takes a second statement there.
-func (p *plainSessions) rotate(ctx context.Context, id, presented, next string) (user string, _ error) {
-	now := time.Now().Unix()
-	args := []any{hashOfSecret(next), now, id, hashOfSecret(presented), now}
-	if p.kind == sqltest.Postgres {
-		err := p.rotateRow.QueryRowContext(ctx, args...).Scan(&user)
-		return user, err
-	}
-
-	result, err := p.rotateRow.ExecContext(ctx, args...)
-	if err != nil {
-		return "", err
-	}
-	if changed, err := result.RowsAffected(); changed == 0 {
-		return "", errors.Join(errNoSession, err)
-	}
-	return p.userOf(ctx, id)
-}
-
-func (p *plainSessions) userOf(ctx context.Context, id string) (user string, _ error) {
-	err := p.selectUser.QueryRowContext(ctx, id, time.Now().Unix()).Scan(&user)
-	return user, err
 }
 
 func (p *plainSessions) mint(user, id, secret string) (userSession, error) {
@@ -200,7 +138,7 @@ func (p *plainSessions) mint(user, id, secret string) (userSession, error) {
 		"iat": now.Unix(),
 		"exp": now.Add(accessLifetime).Unix(),
 	})
-	return userSession{id: id, access: access, refresh: id + "." + secret}, err
+	return userSession{access: access, refresh: id + "." + secret}, err
 }
 
 func (p *plainSessions) list(ctx context.Context, user string) ([]sessions.Session, error) {
@@ -226,7 +164,8 @@ func (p *plainSessions) list(ctx context.Context, user string) ([]sessions.Sessi
 
 // revoked and revoke make the table a denylist, in which a session without a row has ended.
 func (p *plainSessions) revoked(ctx context.Context, id string) (bool, error) {
-	_, err := p.userOf(ctx, id)
+	var user string
+	err := p.selectUser.QueryRowContext(ctx, id, time.Now().Unix()).Scan(&user)
 	if errors.Is(err, sql.ErrNoRows) {
 		return true, nil
 	}

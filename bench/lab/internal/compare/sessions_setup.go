@@ -12,6 +12,7 @@ import (
 
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
+	"rescind/guard/auto"
 	"rescind/guard/sessions"
 	"rescind/internal/testing/sqltest"
 )
@@ -32,27 +33,6 @@ const (
 	endedSessions = 20
 )
 
-// fillDialect has the parts of the statements that fill a table.
-type fillDialect struct {
-	numbers  string // This format yields a table with the column n, from the first number to the last.
-	randomID string // This expression makes the last 24 characters of an ID from n.
-	settle   string // This format leaves the server with current statistics, and no work that is left over.
-}
-
-var fillDialects = map[sqltest.Kind]fillDialect{
-	sqltest.Postgres: {
-		numbers:  "generate_series(%d, %d) AS numbers (n)",
-		randomID: "upper(left(md5(n::text), 24))",
-		settle:   "VACUUM ANALYZE %s; CHECKPOINT",
-	},
-	sqltest.MariaDB: {
-		numbers: `(SELECT %[1]d + i - 1 AS n FROM JSON_TABLE(CONCAT('[0', REPEAT(',0', %[2]d - %[1]d), ']'),
-			'$[*]' COLUMNS (i FOR ORDINALITY)) AS items) AS numbers`,
-		randomID: "upper(left(sha2(n, 256), 24))",
-		settle:   "ANALYZE TABLE %[1]s; FLUSH TABLES %[1]s FOR EXPORT; UNLOCK TABLES",
-	},
-}
-
 // clientCount is how many sessions of each table have tokens: one for each refresh of the warm-up and the rounds.
 func (b *sessionsBench) clientCount() int { return (1 + b.rounds) * b.calls }
 
@@ -69,7 +49,7 @@ func (b *sessionsBench) setUp(ctx context.Context, f *fixture.Fixture) (err erro
 	if b.signer, err = fixture.NewSigner("HS256"); err != nil {
 		return err
 	}
-	if b.server, err = sqltest.Start(b.kind); err != nil {
+	if b.server, err = sqltest.Start(sqltest.Postgres); err != nil {
 		return err
 	}
 	f.Defer(b.server.Stop)
@@ -113,7 +93,7 @@ func (b *sessionsBench) newManaged(ctx context.Context, f *fixture.Fixture, rows
 		return nil, err
 	}
 	m := new(managedSessions)
-	if m.guard, err = openGuard(ctx, f, b.signer, db.environ); err != nil {
+	if m.guard, err = openGuard(ctx, f, auto.Open, b.signer, db.environ); err != nil {
 		return nil, err
 	}
 	if m.manager, err = sessions.New(ctx, m.guard, sessions.Config{AccessLifetime: accessLifetime}); err != nil {
@@ -150,13 +130,14 @@ func (b *sessionsBench) newPlain(ctx context.Context, f *fixture.Fixture, rows i
 	if err != nil {
 		return nil, err
 	}
-	version, err := db.Admin(dialects[b.kind].version)
+	postgres := dialects[sqltest.Postgres]
+	version, err := db.Admin(postgres.version)
 	if err != nil {
 		return nil, err
 	}
-	b.r.Uses(dialects[b.kind].name, version)
+	b.r.Uses(postgres.name, version)
 
-	p, err := newPlainSessions(ctx, db.pool, b.kind, b.signer)
+	p, err := newPlainSessions(ctx, db.pool, b.signer)
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +177,8 @@ func (b *sessionsBench) fill(
 	}
 
 	rand.Shuffle(len(clients), func(i, j int) { clients[i], clients[j] = clients[j], clients[i] })
-	_, err = db.Admin(fmt.Sprintf(fillDialects[b.kind].settle, table))
+	// The server would otherwise do this work during the measurement.
+	_, err = db.Admin("VACUUM ANALYZE " + table + "; CHECKPOINT")
 	return clients, err
 }
 
@@ -232,10 +214,9 @@ func newRowCopier(ctx context.Context, db *sessionsDatabase, table string, users
 
 // insert adds the copies with the numbers from first up to, but not including, end.
 func (c *rowCopier) insert(ctx context.Context, idPrefix string, first, end int) error {
-	dialect := fillDialects[c.db.Server.Kind]
-	id := fmt.Sprintf("concat('%s', %s)", idPrefix, dialect.randomID)
+	id := fmt.Sprintf("concat('%s', upper(left(md5(n::text), 24)))", idPrefix)
 	user := fmt.Sprintf("concat('user-', n %% %d)", c.users)
-	numbers := fmt.Sprintf(dialect.numbers, first, end-1)
+	numbers := fmt.Sprintf("generate_series(%d, %d) AS numbers (n)", first, end-1)
 
 	// #nosec G201 -- no part comes from outside
 	statement := fmt.Sprintf("INSERT INTO %s (id, user_id, %s) SELECT %s, %s, %[2]s FROM model, %[5]s",

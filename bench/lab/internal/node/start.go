@@ -64,7 +64,7 @@ func (r *startBench) measure(ctx context.Context, f *fixture.Fixture, n int) err
 		size = fmt.Sprint(n/1_000_000, "M")
 	}
 	g := report.Grid{Title: report.Number(float64(n)) + " live revocations", Prefix: "*."}
-	g.Columns = []report.Label{{"s", "s"}, {"CPU s", "cpu_s"}, {"set, MB", "set_mb"}, {"peak, MB", "peak_mb"}}
+	g.Columns = []report.Label{{"s", "s"}, {"peak, MB", "peak_mb"}}
 	var steps report.Steps
 	add := func(name, figure string, o startSpec) {
 		o.Records, o.Temp = n, f.Dir

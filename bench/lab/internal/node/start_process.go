@@ -11,7 +11,6 @@ import (
 
 	"rescind"
 	"rescind/bench/internal/fixture"
-	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/cluster"
 	"rescind/follow/follower"
@@ -42,38 +41,34 @@ func RunStartNode(ctx context.Context, args []string, _ *report.Result) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	return fixture.With(o.Temp, func(f *fixture.Fixture) error {
-		resident, worked, began := report.ProcBytes("self/status", "VmRSS"), measure.CPUTime(), time.Now()
-		held, setBytes, err := o.open(ctx, f)
+		resident, began := report.ProcBytes("self/status", "VmRSS"), time.Now()
+		held, err := o.open(ctx, f)
 		if err != nil || held < o.Records {
 			return cmp.Or(err, fmt.Errorf("the node is ready with %d of %d revocations", held, o.Records))
 		}
 		return json.NewEncoder(os.Stdout).Encode(map[string]float64{
 			"s":       time.Since(began).Seconds(),
-			"cpu_s":   (measure.CPUTime() - worked).Seconds(),
-			"set_mb":  float64(setBytes) / 1e6,
 			"peak_mb": (report.ProcBytes("self/status", "VmHWM") - resident) / 1e6,
 		})
 	})
 }
 
-// open returns when the node is ready.
-func (o startSpec) open(ctx context.Context, f *fixture.Fixture) (held, setBytes int, err error) {
+// open waits until the node is ready, and returns how many revocations it holds.
+func (o startSpec) open(ctx context.Context, f *fixture.Fixture) (held int, err error) {
 	if o.Parent != "" {
 		key := stream.DeriveKeys(fixture.ClusterKey, "rescind").FollowerText()
 		node, err := follower.Open(ctx, follower.Config{Parents: []string{o.Parent}, Key: key, Logger: fixture.Quiet})
 		if err != nil {
-			return 0, 0, err
+			return 0, err
 		}
 		f.DeferErr(node.Close)
-		s := node.Status()
-		return s.Revocations[rescind.ScopeJTI], s.Filter.Bytes, nil
+		return node.Status().Revocations[rescind.ScopeJTI], nil
 	}
 	node, err := f.OpenNode(ctx, o.configure)
 	if err != nil {
-		return 0, 0, err
+		return 0, err
 	}
-	s := node.Status()
-	return s.Total, s.Filter.Bytes, nil
+	return node.Status().Total, nil
 }
 
 func (o startSpec) configure(cfg *cluster.Config) {

@@ -1,0 +1,3 @@
+package apiclient
+
+import _ "rescind/internal/testing/cleanenv" // No variable of the shell changes a test.
