@@ -50,13 +50,22 @@ var Secret = []byte("jX2v9Q!r7Tz#Lm4Kp8Wd$Yc6Bn1Gs5Hf")
 // NewVerifier returns a verifier that trusts [Issuer] and asks c about revocations.
 func NewVerifier(t testing.TB, c token.Checker) *token.Verifier {
 	t.Helper()
-	v, err := token.NewVerifier(t.Context(), token.VerifierConfig{
-		Issuers: []token.TrustedIssuer{
-			{Issuer: Issuer, Audience: []string{"api"}, Algorithms: []string{"HS256"}, HS256Secret: Secret},
-		},
-		Checker: c,
-		Leeway:  rescind.MaxLeeway / 2,
+	return startVerifier(t, token.VerifierConfig{
+		Issuers: []token.TrustedIssuer{trust()}, Checker: c, Leeway: rescind.MaxLeeway / 2,
 	})
+}
+
+// trust returns the usual settings of [Issuer].
+func trust() token.TrustedIssuer {
+	return token.TrustedIssuer{
+		Issuer: Issuer, Audience: []string{"api"}, Algorithms: []string{"HS256"}, HS256Secret: Secret,
+	}
+}
+
+// startVerifier returns a verifier that closes with the test.
+func startVerifier(t testing.TB, cfg token.VerifierConfig) *token.Verifier {
+	t.Helper()
+	v, err := token.NewVerifier(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

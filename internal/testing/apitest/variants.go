@@ -29,6 +29,20 @@ var BlankDisks = cluster.Drivers{
 	},
 }
 
+// openNode returns a real node with BlankDisks, which closes with the test. An empty name means the default.
+func openNode(t *testing.T, name string) *cluster.Node {
+	t.Helper()
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		Drivers: BlankDisks, Name: name, DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+		EmptyUntil: fixtures.EmptyUntil(),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { node.Close() })
+	return node
+}
+
 // NewLogoutRig returns a Rig that accepts logout tokens for [RelyingParty].
 func NewLogoutRig(t testing.TB) *Rig {
 	return New(t, func(c *httpapi.Config) { c.Providers = LogoutsFor(RelyingParty) })
@@ -38,29 +52,10 @@ func NewLogoutRig(t testing.TB) *Rig {
 // from the header.
 func NewCheckingRig(t *testing.T, header string) *Rig {
 	t.Helper()
-	node, err := cluster.Open(t.Context(),
-		cluster.Config{
-			Drivers: BlankDisks,
-			Name:    "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
-			EmptyUntil: fixtures.EmptyUntil(),
-		})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { node.Close() })
-	issuer := token.TrustedIssuer{
-		Issuer:            Issuer,
-		Audience:          []string{"api"},
-		Algorithms:        []string{"HS256"},
-		HS256Secret:       Secret,
-		SenderConstrained: token.BoundCheck,
-	}
-	verifier, err := token.NewVerifier(t.Context(),
-		token.VerifierConfig{Issuers: []token.TrustedIssuer{issuer}, Checker: node})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(verifier.Close)
+	node := openNode(t, "a")
+	issuer := trust()
+	issuer.SenderConstrained = token.BoundCheck
+	verifier := startVerifier(t, token.VerifierConfig{Issuers: []token.TrustedIssuer{issuer}, Checker: node})
 	return New(t, func(c *httpapi.Config) {
 		c.Node, c.Verifier, c.ForwardAuth.CertificateHeader = node, verifier, header
 	})
@@ -97,11 +92,7 @@ func NewIssuingRig(t *testing.T, only issuer.Only, changes ...func(*issuer.Confi
 		}
 		c.Sessions, c.OnlySession = i, only
 		c.Clients = append(c.Clients, httpapi.Client{ID: "backend", SecretHash: SecretHash(t, AppSecret), Issue: true})
-		if c.Verifier, err = token.NewVerifier(t.Context(),
-			token.VerifierConfig{Issuers: []token.TrustedIssuer{i.Trust()}, Checker: c.Node}); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(c.Verifier.Close)
+		c.Verifier = startVerifier(t, token.VerifierConfig{Issuers: []token.TrustedIssuer{i.Trust()}, Checker: c.Node})
 	})
 }
 
@@ -122,17 +113,9 @@ func NewStatusListRig(t testing.TB, n interface {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v, err := token.NewVerifier(t.Context(), token.VerifierConfig{
-		Issuers: []token.TrustedIssuer{{
-			Issuer: Issuer, Audience: []string{"api"}, Algorithms: []string{"HS256"}, HS256Secret: Secret,
-			PublishedLists: []string{statuslist.URI(base, "idp")},
-		}},
-		Checker: n,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(v.Close)
+	issuer := trust()
+	issuer.PublishedLists = []string{statuslist.URI(base, "idp")}
+	v := startVerifier(t, token.VerifierConfig{Issuers: []token.TrustedIssuer{issuer}, Checker: n})
 	r := New(t, func(c *httpapi.Config) {
 		c.Node, c.Verifier, c.Signer, c.JWKS, c.Name = n, v, keys, keys.JWKS, base
 		c.StatusLists = []statuslist.List{{Name: "idp", Size: 64}}
@@ -147,15 +130,7 @@ func NewStatusListRig(t testing.TB, n interface {
 // NewSuspensionRig returns an API on a real node.
 func NewSuspensionRig(t *testing.T, change ...func(*httpapi.Config)) (*Rig, *cluster.Node) {
 	t.Helper()
-	node, err := cluster.Open(t.Context(), cluster.Config{
-		Drivers: BlankDisks,
-		DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
-		EmptyUntil: fixtures.EmptyUntil(),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { node.Close() })
+	node := openNode(t, "")
 	return New(t, append(change, func(c *httpapi.Config) { c.Node, c.Verifier = node, NewVerifier(t, node) })...), node
 }
 
