@@ -1,6 +1,7 @@
 package problem
 
 import (
+	"cmp"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
@@ -200,10 +201,7 @@ type OAuthBody struct {
 // RFC 7009 makes the client assume that the token still exists, and try again.
 func WriteOAuth(w http.ResponseWriter, err error) {
 	kind := Of(err)
-	status := kind.OAuthStatus
-	if status == 0 {
-		status = kind.Status
-	}
+	status := cmp.Or(kind.OAuthStatus, kind.Status)
 	if status == http.StatusServiceUnavailable {
 		kind.Retry = max(kind.Retry, NotReady.Retry)
 	}

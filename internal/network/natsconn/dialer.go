@@ -31,7 +31,7 @@ type Dialer struct {
 
 // Check returns an error if the NATS client refuses the settings. It does not use the network.
 func (d *Dialer) Check() error {
-	options := append(d.Login.New().Options(nil, true), nats.InProcessServer(noServer{}))
+	options := append(d.Login.New().options(nil, true), nats.InProcessServer(noServer{}))
 	if _, err := nats.Connect(d.URL, options...); !errors.Is(err, errNoServer) {
 		return err
 	}

@@ -20,12 +20,8 @@ type Identity struct {
 // New returns the Identity of a connection that is about to be made.
 func (l Login) New() *Identity { return &Identity{login: secret.Hide(&l)} }
 
-// Options returns the options of nats.Connect for connections that dialer makes. An inProcess connection dials nothing
+// options returns the options of nats.Connect for connections that dialer makes. An inProcess connection dials nothing
 // and uses no TLS.
-func (i *Identity) Options(dialer *net.Dialer, inProcess bool) []nats.Option {
-	return i.options(dialer, inProcess)
-}
-
 func (i *Identity) options(dialer nats.CustomDialer, inProcess bool) []nats.Option {
 	l := i.login.Get()
 	options := []nats.Option{nats.SetCustomDialer(identityDialer{i, dialer})}

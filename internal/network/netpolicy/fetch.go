@@ -1,6 +1,7 @@
 package netpolicy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,9 +64,7 @@ func Client(c *http.Client) *http.Client {
 		c = &http.Client{Transport: Transport()}
 	}
 	fetching := *c
-	if fetching.Timeout == 0 {
-		fetching.Timeout = fetchTimeout
-	}
+	fetching.Timeout = cmp.Or(fetching.Timeout, fetchTimeout)
 	fetching.CheckRedirect = func(req *http.Request, via []*http.Request) error {
 		if len(via) > maxRedirects {
 			return errors.New("too many redirects")

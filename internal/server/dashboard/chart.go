@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// chart is an SVG drawing with a text alternative. Its shapes lie in a box of chartW by chartH, and their colours are
+// chart is an SVG drawing with a text alternative. Its shapes lie in the viewBox of frame.html, and their colours are
 // classes of the style sheet.
 type chart struct {
 	ID      string // unique in the page
@@ -42,11 +42,8 @@ type bar struct {
 
 type legend struct{ Class, Name, Value string }
 
-// These constants are the size of a chart, and the edges of its plotting area.
-const (
-	chartW, chartH          = 440, 210
-	left, right, top, floor = 48, 428, 12, 180
-)
+// These constants are the edges of a chart's plotting area.
+const left, right, top, floor = 48, 428, 12, 180
 
 // axis maps a value to a place between from and to.
 type axis struct {

@@ -28,9 +28,8 @@ type mapNode struct {
 }
 
 const (
-	mapW, mapH   = 440, 320
-	selfX, selfY = 220, 205
-	maxPeers     = 13 // drawn; the table lists more
+	selfX, selfY = 220, 205 // in the viewBox of overview.html
+	maxPeers     = 13       // drawn; the table lists more
 )
 
 func newMap(st cluster.Status, bad map[string]bool) clusterMap {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/base/retry"
 	"rescind/internal/logout"
 	"rescind/internal/server/sse"
 	"rescind/internal/server/wire"
@@ -96,12 +97,7 @@ func (e *Endpoints) pollTime(r *http.Request) (time.Duration, error) {
 // pollSession answers like a check once the token has ended. It answers 204 if the token outlasts wait, or if this node
 // is about to close, so that the client can keep waiting at another node.
 func (e *Endpoints) pollSession(ctx context.Context, w http.ResponseWriter, wait time.Duration) error {
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
+	retry.Pause(ctx, wait)
 	if over, ok := errors.AsType[*token.Error](context.Cause(ctx)); ok {
 		return over
 	}

@@ -1,6 +1,7 @@
 package ssf
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,12 +93,8 @@ func (s Stream) withDefaults() (Stream, error) {
 	if err := checkURL(s.URL); err != nil {
 		return s, fmt.Errorf("ssf: Stream.URL: %w", err)
 	}
-	if s.Wait == 0 {
-		s.Wait = defaults.PollWait
-	}
-	if s.MaxEvents == 0 {
-		s.MaxEvents = defaults.PollEvents
-	}
+	s.Wait = cmp.Or(s.Wait, defaults.PollWait)
+	s.MaxEvents = cmp.Or(s.MaxEvents, defaults.PollEvents)
 	if s.Wait < 0 || s.Wait > defaults.MaxPollWait {
 		return s, fmt.Errorf("ssf: Stream.Wait is %v; use at most %v", s.Wait, defaults.MaxPollWait)
 	}

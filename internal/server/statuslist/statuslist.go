@@ -13,6 +13,7 @@ package statuslist
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"encoding/base64"
@@ -124,9 +125,7 @@ type Publisher struct {
 // New validates c and returns its Publisher. If old is not nil, the lists that are unchanged keep their cached
 // content.
 func New(c Config, old *Publisher) (*Publisher, error) {
-	if c.TTL == 0 {
-		c.TTL = DefaultTTL
-	}
+	c.TTL = cmp.Or(c.TTL, DefaultTTL)
 	if c.TTL < defaults.MinListTTL || c.TTL > defaults.MaxListTTL {
 		return nil, fmt.Errorf("httpapi: Config.StatusTTL is %v; use 1s to 1h", c.TTL)
 	}

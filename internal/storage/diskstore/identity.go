@@ -83,10 +83,10 @@ func (s *Store) begin(opt Options) error {
 	if err := s.readKey(m.origin); err != nil {
 		return err
 	}
-	if err := s.readFounder(); err != nil {
+	if s.identity.Founder, err = s.readID(keyFounder, "the identity of the cluster"); err != nil {
 		return err
 	}
-	if err := s.readFormer(); err != nil {
+	if s.identity.Former, err = s.readID(keyFormer, "the former origin"); err != nil {
 		return err
 	}
 	if m.epoch > 0 && m.origin != s.identity.Origin {
@@ -201,19 +201,18 @@ func (s *Store) readComplete() (byte, error) {
 	return value[0], nil
 }
 
-// readFounder reads the identity of the cluster, if it is known.
-func (s *Store) readFounder() error {
-	value, err := s.get(keyFounder)
+// readID returns the identifier that is stored under key, or 0 if there is none. Errors call it what.
+func (s *Store) readID(key []byte, what string) (uint64, error) {
+	value, err := s.get(key)
 	switch {
 	case errors.Is(err, pebble.ErrNotFound):
-		return nil
+		return 0, nil
 	case err != nil:
-		return fmt.Errorf("read the identity of the cluster: %w", corrupt(err))
+		return 0, fmt.Errorf("read %s: %w", what, corrupt(err))
 	case len(value) != 8:
-		return damaged("%x for the identity of the cluster", value)
+		return 0, damaged("%x for %s", value, what)
 	}
-	s.identity.Founder = binary.BigEndian.Uint64(value)
-	return nil
+	return binary.BigEndian.Uint64(value), nil
 }
 
 // mustBeEmpty returns ErrCorrupt if the database has any key. This prevents a data directory that lost its identity

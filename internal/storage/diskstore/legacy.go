@@ -2,7 +2,6 @@ package diskstore
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -76,21 +75,6 @@ func (s *Store) rewrite(records []rescind.Record) error {
 		recordfmt.AllToLegacy(converted)
 		return fillRecords(b, converted)
 	}, pebble.NoSync) // the synced write of the new key check follows in the same log
-}
-
-// readFormer reads Identity.Former.
-func (s *Store) readFormer() error {
-	value, err := s.get(keyFormer)
-	switch {
-	case errors.Is(err, pebble.ErrNotFound):
-		return nil
-	case err != nil:
-		return fmt.Errorf("read the former origin: %w", corrupt(err))
-	case len(value) != 8:
-		return damaged("%x for the former origin", value)
-	}
-	s.identity.Former = binary.BigEndian.Uint64(value)
-	return nil
 }
 
 // storeFormer adds Identity.Former to b, if there is one.

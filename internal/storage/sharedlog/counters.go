@@ -83,7 +83,6 @@ func (l *Log) takeCounters(m jetstream.Msg, isCopy bool, seq uint64, handle func
 func (r *reader) tookCounters(e entry, isCopy bool, seq, self uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.batches++
 	r.advanceLocked(e, self)
 	c := &r.counters
 	c.last = seq

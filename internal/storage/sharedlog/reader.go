@@ -31,7 +31,6 @@ type reader struct {
 	clock      rescind.Millis    // the latest timestamp from a NATS server
 	claim      uint64            // the sequence number of the last claim to write back lost records
 	claimAt    rescind.Millis    // when the server received that claim
-	batches    uint64            // messages of records that were read since the start
 	marks      uint64            // the number of marks that this node has sent
 	recovering bool              // true while the node recovers from a loss of messages
 	judged     uint64            // own marks up to this number are not checked for lost messages
@@ -113,7 +112,6 @@ func (r *reader) claimed(seq uint64, at rescind.Millis) {
 func (r *reader) counted(bucket uint64, ours bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.batches++
 	if _, known := r.seen[bucket]; known || ours {
 		r.seen[bucket]++
 	}

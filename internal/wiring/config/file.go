@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -33,10 +34,7 @@ func (r *reading) file(v value) {
 // mapping calls each for every key of n. prefix is "" or "section.".
 func (r *reading) mapping(path, prefix string, n *yaml.Node, each func(name, content *yaml.Node)) {
 	if n.Kind != yaml.MappingNode {
-		where := strings.TrimSuffix(prefix, ".")
-		if where == "" {
-			where = configKey
-		}
+		where := cmp.Or(strings.TrimSuffix(prefix, "."), configKey)
 		r.bad(where, value{source: at(path, n.Line)}, "use keys with values, each on a line of its own")
 		return
 	}

@@ -136,11 +136,7 @@ var goMemoryLimit = debug.SetMemoryLimit(-1)
 
 // applyToRuntime makes the limit the garbage collector's soft memory limit.
 func (m memoryBudget) applyToRuntime() {
-	limit := m.limit
-	if limit == 0 {
-		limit = math.MaxInt64
-	}
-	debug.SetMemoryLimit(limit)
+	debug.SetMemoryLimit(cmp.Or(m.limit, math.MaxInt64))
 }
 
 // FitToMemory replaces the defaults in c that depend on the memory limit with the values that a node would use.
