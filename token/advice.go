@@ -8,6 +8,7 @@ package token
 //     refused tokens. A cached token has been through it.
 //   - learnAccepted learns from a token when it is first accepted. Only these facts can make a logout end fewer tokens,
 //     or silence a warning, because anybody may hold a signed token that is never accepted, such as an ID token.
+//     The one exception is hadMisprint: a signature is enough to show that an odd ID is real.
 //
 // Whoever has the last word on a token calls learnAccepted. That is the check, unless the token is for a route. Only
 // the route's audience or scope may tell an ID token from an access token, so Observe makes the call for a route.
