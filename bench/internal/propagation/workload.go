@@ -24,7 +24,6 @@ type Workload struct {
 	Scopes   ScopeMix
 	IDBytes  int  // length of the identifiers
 	AckAll   bool // every revocation waits until all nodes hold it durably
-
 }
 
 // Flags adds the flags of a load.

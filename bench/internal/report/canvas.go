@@ -38,7 +38,6 @@ type chart struct {
 	Legend         []legendKey
 	Wide, Narrow   template.HTML
 	Empty          bool // Empty is set if there is nothing to draw.
-
 }
 
 // legendKey explains one line or one colour.
@@ -82,7 +81,6 @@ var (
 
 // render returns the plot as an SVG element for use within a page.
 func (c chart) render(p *plot.Plot, s size) (template.HTML, error) {
-
 	// The outermost tick labels extend beyond the plot, so they need margins. A vertical axis provides the left one.
 	var left vg.Length
 	if p.Y.Label.Text == "" {

@@ -61,7 +61,6 @@ type Options struct {
 	// until the run ends.
 	Night time.Duration
 	Store bool // Nodes use the real store, on disks that lose unsynced writes.
-
 }
 
 const tick = 2 * time.Millisecond
