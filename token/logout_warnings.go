@@ -33,7 +33,10 @@ func (p *logoutPlanner) spared() (tokens []string) {
 func (p *logoutPlanner) staysValid(t *Verified) bool {
 	endsToken := func(step LogoutStep) bool {
 		hasName := step.Issuer == t.Token.Issuer && step.ID != "" && step.ID == t.Token.Value(step.Scope)
-		return hasName && step.Scope != rescind.ScopeJTI && !step.limited
+
+		// A limited step covers only the tokens up to its cutoff, and only until it expires.
+		isWithinLimits := !t.Token.IssuedAt.Time().After(step.IssuedBefore) && !t.lastExpiry().After(step.ExpiresAt)
+		return hasName && step.Scope != rescind.ScopeJTI && (!step.limited || isWithinLimits)
 	}
 	return t.lastExpiry().After(t.at) && !slices.ContainsFunc(p.Steps, endsToken)
 }
