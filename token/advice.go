@@ -2,16 +2,17 @@ package token
 
 // The verifier remembers facts about the tokens that it sees, such as "an access token had a session". The files
 // advice_*.go turn the facts into hints in the log, warnings in receipts, and errors for logouts that end nothing. No
-// check's verdict depends on the facts. advice_facts.go lists them, and they are of two kinds:
+// check's verdict depends on the facts. advice_facts.go lists them, and two functions record them:
 //
 //   - learnSigned learns from a token when its signature has been verified, because a wrong setting often shows only in
-//     refused tokens. A cached token has been through it.
+//     refused tokens. It runs before the token is cached.
 //   - learnAccepted learns from a token when it is first accepted. Only these facts can make a logout end fewer tokens,
 //     or silence a warning, because anybody may hold a signed token that is never accepted, such as an ID token.
-//     The one exception is hadMisprint: a signature is enough to show that an odd ID is real.
+//     Two facts of learnSigned can silence the error of a logout all the same: a signature is enough to show that an
+//     odd ID is real (hadMisprint), and that a guard's users have subjects (userHadSubject).
 //
-// Whoever has the last word on a token calls learnAccepted. That is the check, unless the token is for a route. Only
-// the route's audience or scope may tell an ID token from an access token, so Observe makes the call for a route.
+// A check calls learnAccepted. For a route, Observe calls it instead, because the route may still refuse the token for
+// its audience or scope, and only those may distinguish an ID token from an access token.
 //
 // Apart from the facts, incoming tokens change four things. None of them makes a logout end fewer tokens:
 //
@@ -59,12 +60,12 @@ func (a *signedToken) learnAccepted() {
 	a.wasAccepted.Store(true)
 }
 
-// learn records the verdict err of a check with the options r.
+// learn draws facts from a check of a with the options r, which has returned err.
 func (v *Verifier) learn(a *signedToken, r *verifyOptions, err error) {
 	switch {
 	case err != nil:
 		v.learnRefusal(a, r, err)
-	case r.forRoute: // The route has the last word.
+	case r.forRoute: // The route may still refuse the token.
 	case r.purpose == forOtherToken: // The request only carries this token, so its audience has not been checked.
 	case !a.wasAccepted.Load() && v.countsAsAccepted(a, r):
 		a.learnAccepted()

@@ -194,7 +194,7 @@ func TestDefaultCachesFitIn64MB(t *testing.T) {
 		}
 
 		// The heap is the whole process's. A buffer that another goroutine allocates or frees meanwhile outweighs this
-		// cache, so the median counts.
+		// cache, so take the median of three measurements.
 		sizes := []int{heapOf(fill), heapOf(fill), heapOf(fill)}
 		slices.Sort(sizes)
 		return scale * sizes[1]

@@ -46,7 +46,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, opts *verifyOption
 	return verified, err
 }
 
-// checkSignature returns the token raw if a trusted key has signed it. The cache remembers that of many tokens.
+// checkSignature returns the token raw if a trusted key has signed it. It skips the verification if raw is cached.
 func (v *Verifier) checkSignature(raw string, opts *verifyOptions) (*signedToken, error) {
 	if signed := v.cache.Get().get(raw); signed != nil {
 		return signed, nil

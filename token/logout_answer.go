@@ -20,7 +20,7 @@ const (
 	fellShort                          // The token was to log out everywhere, and has ended only some tokens.
 	loggedOut                          // The token has ended all that the request asks for.
 	ofOtherService                     // The token is an access token for another audience.
-	unusable                           // The token cannot do what is asked, and a 401 would claim that it is done.
+	unusable                           // The token cannot do what is asked. A 401 would wrongly say that it has ended.
 	invalidOrEnded                     // The token is missing or invalid, or has ended. The error is a 401.
 )
 

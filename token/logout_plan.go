@@ -164,8 +164,8 @@ func (p *logoutPlanner) addToken(raw string) tokenResult {
 	return p.endOnlySession(t)
 }
 
-// addOtherKind is addToken for a token whose type or audience has caused refusal. That token may still be a refresh
-// token, or an access token for another service.
+// addOtherKind is addToken for a token that was refused for its type or audience, with the error refusal. That token
+// may still be a refresh token, or an access token for another service.
 func (p *logoutPlanner) addOtherKind(raw string, refusal error) tokenResult {
 	t, err := p.verifier.Planner().verifyToLogOut(raw, anyRefreshToken)
 	if err != nil {

@@ -15,8 +15,8 @@ type foreignToken struct {
 	verified *Verified
 }
 
-// spared returns the request's tokens for other audiences that stay valid. It returns none unless another token has
-// been logged out, because the logout's error then says so.
+// spared returns the request's tokens for other audiences that stay valid. If no token has been logged out, it returns
+// none, because the logout then fails with an error instead.
 func (p *logoutPlanner) spared() (tokens []string) {
 	if !p.results.has(loggedOut) {
 		return nil

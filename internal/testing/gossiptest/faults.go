@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
+// trouble draws the random events of one step: the nodes' ordinary writes, and then the faults that Options allows.
 func (s *Sim) trouble() {
 	for _, n := range s.nodes {
 		if n.core != nil && s.rng.Float64() < s.opt.Write {
