@@ -124,8 +124,9 @@ func parse(paragraph string) (m mutation, err error) {
 	return m, nil
 }
 
-// errTwice means that the text to replace is missing, perhaps because another mutation has changed it.
-var errTwice = errors.New("not once in the file")
+// errNotOnce means that the text to replace occurs several times, or is missing, perhaps because another mutation has
+// changed it.
+var errNotOnce = errors.New("not once in the file")
 
 var errRegroups = errors.New("the new || stands beside an && outside the replaced text, and so changes the condition " +
 	"while the mutation is off; replace the whole condition, or add brackets")
@@ -155,7 +156,7 @@ func (m mutation) apply(texts map[string]string, number string) error {
 			text = string(raw)
 		}
 		if strings.Count(text, e.old) != 1 {
-			return fmt.Errorf("%s: %q: %w", e.file, e.old, errTwice)
+			return fmt.Errorf("%s: %q: %w", e.file, e.old, errNotOnce)
 		}
 		if e.regroups(text) {
 			return fmt.Errorf("%s: %q: %w", e.file, e.old, errRegroups)
@@ -195,41 +196,68 @@ func runTogether(all []mutation) (left []mutation, missed int, err error) {
 		chosen = append(chosen, m)
 		tests[m.tests] = true
 	}
-	overlay, err := write(temp, texts)
+
+	program, err := buildTests(chosen[0].dir, temp, texts)
 	if err != nil {
 		return left, 0, err
 	}
-	dir, program := chosen[0].dir, filepath.Join(temp, "test")
-	build := exec.Command("go", "test", "-C", dir, "-c", "-vet=off", "-overlay", overlay, "-o", program)
-	if out, err := build.CombinedOutput(); err != nil {
-		return left, 0, fmt.Errorf("%s with mutations: %w\n%s", dir, err, out)
+	out, err := program.run("", strings.Join(slices.Sorted(maps.Keys(tests)), "|"))
+	if err != nil {
+		return left, 0, fmt.Errorf("%s fails without a mutation: %w\n%s", program.dir, err, out)
 	}
-	flags := []string{"-test.short", "-test.failfast", "-test.timeout=5m"}
-	usage, _ := exec.Command(program, "-help").CombinedOutput()
-	if strings.Contains(string(usage), "rapid.nofailfile") {
-		flags = append(flags, "-rapid.nofailfile") // else it keeps what it found, in the working tree
-	}
-	run := func(number, tests string) (string, error) {
-		test := exec.Command(program, append(flags, "-test.run=^("+tests+")$")...)
-		test.Dir, test.Env = dir, append(os.Environ(), "MUTATION="+number)
-		out, err := test.CombinedOutput()
-		return string(out), err
-	}
-	out, err := run("", strings.Join(slices.Sorted(maps.Keys(tests)), "|"))
-	if err != nil || strings.Contains(out, "no tests to run") {
-		return left, 0, fmt.Errorf("%s fails without a mutation: %w\n%s", dir, err, out)
-	}
+
 	for i, m := range chosen {
 		began := time.Now()
-		out, err := run(fmt.Sprint(i), m.tests)
+		_, err := program.run(fmt.Sprint(i), m.tests)
 		result := "noticed"
-		if err == nil || strings.Contains(out, "no tests to run") {
+		if err == nil || err == errNoTests {
 			missed++
 			result = "NOT NOTICED by " + m.tests
 		}
 		fmt.Printf("%4.0f s  %s: %s\n", time.Since(began).Seconds(), m.what, result)
 	}
 	return left, missed, nil
+}
+
+// testProgram holds the compiled tests of the package in dir, with mutations that a variable switches on.
+type testProgram struct {
+	path, dir string
+	flags     []string
+}
+
+// buildTests compiles the tests in dir into the directory temp. texts replaces the contents of the files that it names.
+func buildTests(dir, temp string, texts map[string]string) (testProgram, error) {
+	overlay, err := write(temp, texts)
+	if err != nil {
+		return testProgram{}, err
+	}
+	path := filepath.Join(temp, "test")
+	build := exec.Command("go", "test", "-C", dir, "-c", "-vet=off", "-overlay", overlay, "-o", path)
+	if out, err := build.CombinedOutput(); err != nil {
+		return testProgram{}, fmt.Errorf("%s with mutations: %w\n%s", dir, err, out)
+	}
+
+	flags := []string{"-test.short", "-test.failfast", "-test.timeout=5m"}
+	usage, _ := exec.Command(path, "-help").CombinedOutput()
+	if strings.Contains(string(usage), "rapid.nofailfile") {
+		flags = append(flags, "-rapid.nofailfile") // Otherwise rapid saves its failures in the working tree.
+	}
+	return testProgram{path: path, dir: dir, flags: flags}, nil
+}
+
+var errNoTests = errors.New("no test has such a name")
+
+// run runs the tests that match the pattern, with the mutation of that number, or with none if number is "".
+func (p testProgram) run(number, pattern string) (out string, _ error) {
+	test := exec.Command(p.path, append(p.flags, "-test.run=^("+pattern+")$")...)
+	test.Dir = p.dir
+	test.Env = append(os.Environ(), "MUTATION="+number)
+
+	output, err := test.CombinedOutput()
+	if strings.Contains(string(output), "no tests to run") {
+		err = errNoTests
+	}
+	return string(output), err
 }
 
 // write puts the changed files into a directory and returns the compiler's overlay of them.

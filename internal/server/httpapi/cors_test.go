@@ -52,10 +52,8 @@ func TestOtherOrigins(t *testing.T) {
 		if got := c.rec.Header().Get("Access-Control-Allow-Origin"); got != want {
 			t.Errorf("%s: Access-Control-Allow-Origin is %q, want %q", name, got, want)
 		}
-		if methods := c.rec.Header().Get("Access-Control-Allow-Methods"); strings.Contains(
-			methods,
-			"DELETE",
-		) != (c.status == 204) {
+		methods := c.rec.Header().Get("Access-Control-Allow-Methods")
+		if strings.Contains(methods, "DELETE") != (c.status == 204) {
 			t.Errorf("%s: Access-Control-Allow-Methods is %q", name, methods)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"rescind/internal/testing/natstest"
 )
 
-// claimed tries one claim and returns why it was not decided.
-func claimed(t *testing.T, s *Store, n int) error {
+// tryClaim tries once to claim the token with the number n. If the claim is not decided, it returns the cause.
+func tryClaim(t *testing.T, s *Store, n int) error {
 	t.Helper()
 	_, err := s.Claim(t.Context(), digest(n), use(1), in(time.Hour))
 	return err
@@ -37,24 +37,35 @@ func TestLogin(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(s.Close)
-			refused := func(n int) {
+
+			const firstSecret, secondSecret = 1, 2 // These are generations of the user's credentials.
+			tokens := 0                            // Each step claims a new token.
+			wantRefusal := func() {
 				t.Helper()
-				fixtures.Eventually(t, "the refusal is told", func() bool {
-					err = claimed(t, s, n)
+				tokens++
+				fixtures.Eventually(t, "the refusal is reported", func() bool {
+					err = tryClaim(t, s, tokens)
 					_, ok := errors.AsType[*natsconn.RefusedError](err)
 					return ok && errors.Is(err, rescind.ErrUndecided)
 				})
-				if strings.Contains(err.Error(), d.Secret(1)) || !strings.Contains(err.Error(), "nats.") {
-					t.Error(err)
+				if strings.Contains(err.Error(), d.Secret(firstSecret)) || !strings.Contains(err.Error(), "nats.") {
+					t.Errorf("the error is %q, want the setting's name and no secret", err)
 				}
 			}
-			refused(1)
-			d.Write(1)
-			fixtures.Eventually(t, "the right secret is used", func() bool { return claimed(t, s, 2) == nil })
-			d.Accept(2)
-			refused(3)
-			d.Write(2)
-			fixtures.Eventually(t, "the new secret is used", func() bool { return claimed(t, s, 4) == nil })
+			wantDecision := func() {
+				t.Helper()
+				tokens++
+				fixtures.Eventually(t, "the file's secret is used", func() bool { return tryClaim(t, s, tokens) == nil })
+			}
+
+			wantRefusal()
+			d.Write(firstSecret)
+			wantDecision()
+
+			d.Accept(secondSecret) // The server changes the secret before the file has it.
+			wantRefusal()
+			d.Write(secondSecret)
+			wantDecision()
 		})
 	}
 }
@@ -71,38 +82,43 @@ func nodeRights() *server.Permissions {
 	}
 }
 
+// claimWithRights starts a server whose only user has these rights. It uses both buckets from two stores, and returns
+// the first error.
+func claimWithRights(t *testing.T, rights *server.Permissions) error {
+	s, err := server.NewServer(&server.Options{
+		ServerName: "test", Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(),
+		SyncAlways: true, NoSigs: true, NoLog: true,
+		Users: []*server.User{{Username: "node", Password: "secret", Permissions: rights}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	defer func() { s.Shutdown(); s.WaitForShutdown() }()
+	if !s.ReadyForConnections(deadline) {
+		t.Fatal("the server does not start")
+	}
+
+	url := strings.Replace(s.ClientURL(), "nats://", "nats://node:secret@", 1)
+	first, second := openStore(t, url, 2), openStore(t, url, 2)
+	defer first.Close()
+	defer second.Close()
+
+	for n := range 16 { // in both buckets
+		for _, one := range []*Store{first, second} { // the second asks for what is there
+			if err := patiently(func() error { return tryClaim(t, one, n) }); err != nil {
+				return err
+			}
+		}
+	}
+	return patiently(func() error { return first.Probe(t.Context()) })
+}
+
 // A user with the documented permissions can do everything that strict one-time tokens need. If one is missing, the
 // claim's error names it.
 func TestRights(t *testing.T) {
 	t.Parallel()
-	try := func(rights *server.Permissions) error {
-		s, err := server.NewServer(&server.Options{
-			ServerName: "test", Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(),
-			SyncAlways: true, NoSigs: true, NoLog: true,
-			Users: []*server.User{{Username: "node", Password: "secret", Permissions: rights}},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.Start()
-		defer func() { s.Shutdown(); s.WaitForShutdown() }()
-		if !s.ReadyForConnections(deadline) {
-			t.Fatal("the server does not start")
-		}
-		url := strings.Replace(s.ClientURL(), "nats://", "nats://node:secret@", 1)
-		first, second := openStore(t, url, 2), openStore(t, url, 2)
-		defer first.Close()
-		defer second.Close()
-		for n := range 16 { // in both buckets
-			for _, one := range []*Store{first, second} { // the second asks for what is there
-				if err := patiently(func() error { return claimed(t, one, n) }); err != nil {
-					return err
-				}
-			}
-		}
-		return patiently(func() error { return first.Probe(t.Context()) })
-	}
-	if err := try(nodeRights()); err != nil {
+	if err := claimWithRights(t, nodeRights()); err != nil {
 		t.Error(err)
 	}
 	for _, missing := range slices.Concat(nodeRights().Publish.Allow, nodeRights().Subscribe.Allow) {
@@ -113,10 +129,14 @@ func TestRights(t *testing.T) {
 		if len(rights.Subscribe.Allow) == 0 {
 			rights.Subscribe.Allow = []string{"nothing"}
 		}
-		err := try(rights)
+
+		err := claimWithRights(t, rights)
 		_, denied := errors.AsType[*natsconn.DeniedError](err)
-		if optional := missing == "$JS.API.INFO"; optional && err != nil || !optional && !denied {
-			t.Errorf("without %s: %v", missing, err)
+		switch isOptional := missing == "$JS.API.INFO"; {
+		case isOptional && err != nil:
+			t.Errorf("without the optional %s, the claims fail: %v", missing, err)
+		case !isOptional && !denied:
+			t.Errorf("without %s, the claims end with %v; want a DeniedError", missing, err)
 		}
 	}
 }

@@ -103,7 +103,7 @@ func TestServersThatMayNotSyncAreRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = patiently(func() error { return claimed(t, store, len(name)) })
+		err = patiently(func() error { return tryClaim(t, store, len(name)) })
 		store.Close()
 		if !errors.Is(err, want) || want != nil && !errors.Is(err, rescind.ErrUndecided) {
 			t.Errorf("server name %q: %v", name, err)

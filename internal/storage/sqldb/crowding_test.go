@@ -94,14 +94,17 @@ func TestARefusedExtraConnectionIsReportedOnceAndRetriedRarely(t *testing.T) {
 		p.server.Store(&Server{IsPostgres: true})
 		p.KeepConnection(slog.New(slog.NewTextHandler(&logged, nil)))
 		hold(t, db, 1)
-		hold(t, db, 1)()
+		release := hold(t, db, 1)
+		release() // The pool's second connection stays open, so only the extra one needs a login.
+		before := server.attempts.Load()
 		server.refuse(errServerFull)
 		mustWrite(t, p)
 
 		wantQueries(t, p)
 		synctest.Wait()
-		if refused := server.attempts.Load() - 2; refused > 7 {
-			t.Errorf("the server has refused %d logins in 30 s", refused)
+		const most = 7 // The pause between logins doubles from retryExtraAfter to maxRetryExtraAfter.
+		if refused := server.attempts.Load() - before; refused > most {
+			t.Errorf("the server has refused %d logins in 30 s, want at most %d", refused, most)
 		}
 		text := logged.String()
 		if strings.Count(text, "\n") != 1 || !strings.Contains(text, "max_connections") || strings.Contains(text, "hunter2") {
@@ -148,12 +151,15 @@ func TestAnOldRefusalDoesNotHideAnOutage(t *testing.T) {
 		server, p := newFreezable(t)
 		p.server.Store(&Server{IsPostgres: true})
 		p.db.SetMaxIdleConns(4)
+
+		// First the server refuses the extra connection, and then the pool recovers without it.
 		release := hold(t, p.db, 3)
 		server.refuse(errServerFull)
 		getStuck(t, p)
 		release()
 		keepSending(t, p, time.Second)
 
+		// Later the pool is stuck again, and this time the login hangs. That is an outage, which needs no operator.
 		hold(t, p.db, 3)
 		server.freeze()
 		server.former.Store(0) // Only logins hang, so the replica returns its connection.
@@ -184,10 +190,11 @@ func TestALoginThatReachesNoServerIsRetriedEverySecond(t *testing.T) {
 		db, server := poolOfSize(t, 2)
 		p := keeping(t, db)
 		hold(t, db, 1)
+		before := server.attempts.Load()
 		server.refuse(errors.New("dial tcp: connection refused"))
 		getStuck(t, p)
 		keepSending(t, p, 9*time.Second)
-		if failed := server.attempts.Load() - 2; failed < 8 || failed > 10 {
+		if failed := server.attempts.Load() - before; failed < 8 || failed > 10 {
 			t.Errorf("the replica has tried %d logins in 10 s", failed)
 		}
 	})
