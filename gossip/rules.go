@@ -72,6 +72,8 @@ package gossip
 //   - A named member is rolled back, and the first q - 1 peers that check it remember no later state. Or the member
 //     catches up, and then restarts before the check. No rule can distinguish this from an ordinary restart, so follow
 //     the restore procedure.
+//   - A named member corrects the end of its previous epoch, and restarts again before its voters have fetched the
+//     missing records. A node that learns of that restart before those voters can briefly lack what they acknowledged.
 //   - A member starts from a copy of its directory that was made while its list had one name. It is a majority by
 //     itself until it reaches a member that its setting names.
 //   - A node of an open cluster crashes while recovering from an old copy of its directory.

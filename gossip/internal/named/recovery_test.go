@@ -35,3 +35,25 @@ func TestRecoveryTakesTwoRounds(t *testing.T) {
 		t.Error("a replaced witness did not restart round 2")
 	}
 }
+
+func TestEitherVectorOfAWitnessSuffices(t *testing.T) {
+	vectorAt := func(seq uint64) []wire.VectorEntry { return []wire.VectorEntry{{Origin: 2, At: pos(5, seq)}} }
+	for name, c := range map[string]struct {
+		first, latest uint64
+		wantVotes     int
+	}{
+		"records keep arriving":                      {first: 3, latest: 9, wantVotes: 1},
+		"the witness has restarted, and offers less": {first: 9, latest: 3, wantVotes: 1},
+		"neither is held":                            {first: 8, latest: 9, wantVotes: 0},
+	} {
+		var r witnessRounds
+		vote := quorum.Vote{Name: "a", Is: wire.Incarnation{Number: 1, Origin: 1}}
+		r.observe(vote, vectorAt(c.first), 0)
+		r.observe(vote, vectorAt(c.latest), time.Second)
+
+		r.markHeld(func(vector []wire.VectorEntry) bool { return vector[0].At.Seq <= 3 })
+		if got := len(r.votes()); got != c.wantVotes {
+			t.Errorf("%s: %d votes, want %d", name, got, c.wantVotes)
+		}
+	}
+}

@@ -80,10 +80,16 @@ func (s *Sim) settleEdits() {
 		n.edits = nil
 		if slices.Contains(names, n.name) {
 			n.edits = []edit{{names, s.now + s.upTo(time.Second)}}
-		} else if s.opt.Wipe == 0 && s.rng.IntN(2) == 0 {
+		} else if s.opt.Wipe == 0 && s.rng.IntN(2) == 0 && s.areStayingIntact() {
 			s.retire(n)
 		}
 	}
+}
+
+// areStayingIntact reports whether each member that is in every list has an intact data directory. One that has missed
+// the bootstrap may need a removed member for its recovery, as one with a wiped directory does.
+func (s *Sim) areStayingIntact() bool {
+	return !slices.ContainsFunc(s.nodes[:s.opt.Staying], func(n *node) bool { return !n.disk.memberConfig.Intact })
 }
 
 // retire stops the removed member n for good.

@@ -22,8 +22,9 @@ func editingDay(seed uint64) Options {
 
 // TestSimEdits simulates overlapping changes of cluster.members.
 func TestSimEdits(t *testing.T) {
-	const leftBehind = 1112 // Two members keep a proposal that has lost, while the others need them for the next step.
-	runSeeds(t, append(seedsFrom(*namedFrom, int(*namedSeeds)/4), leftBehind), editingDay)
+	const leftBehind = 1112     // Two members keep a proposal that has lost, while the others need them for the next step.
+	const missedBootstrap = 531 // A member that stays has not recovered yet, so the removed ones must keep running.
+	runSeeds(t, append(seedsFrom(*namedFrom, int(*namedSeeds)/4), leftBehind, missedBootstrap), editingDay)
 }
 
 // listOf turns "013" into the names n0, n1 and n3.

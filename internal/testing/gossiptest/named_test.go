@@ -39,9 +39,10 @@ func namedDay(seed uint64) Options {
 
 // onceBroken holds regression seeds. In order, they cover: a replayed snapshot page that hides a gap, a new
 // directory that keeps no entries for replaced ones, a copy from before the bootstrap that votes immediately, a new
-// directory with another setting that never learns the list, a crash that is mistaken for a rollback, and a
-// restarted member that gives away the name of a live one.
-var onceBroken = []uint64{522, 1664, 1845, 2089, 8750, 512300}
+// directory with another setting that never learns the list, a crash that is mistaken for a rollback, a
+// restarted member that gives away the name of a live one, voters that learn of an earlier epoch's records after they
+// have acknowledged later ones, and a witness whose first vector lists records that it forgets at a restart.
+var onceBroken = []uint64{522, 1664, 1845, 2089, 8750, 512300, 3523, 3782}
 
 // TestSimNamed simulates named members whose data directories are wiped while the old processes keep running.
 func TestSimNamed(t *testing.T) {
