@@ -251,7 +251,7 @@ var errNoTests = errors.New("no test has such a name")
 func (p testProgram) run(number, pattern string) (out string, _ error) {
 	test := exec.Command(p.path, append(p.flags, "-test.run=^("+pattern+")$")...)
 	test.Dir = p.dir
-	test.Env = append(os.Environ(), "MUTATION="+number)
+	test.Env = append(os.Environ(), "MUTATION="+number, "FULL_SAMPLES=1") // A small sample may miss a mutation.
 
 	output, err := test.CombinedOutput()
 	if strings.Contains(string(output), "no tests to run") {

@@ -122,7 +122,12 @@ func TestReadOnlyConnectionsAreReplaced(t *testing.T) {
 		for _, conn := range spoiled {
 			conn.Close()
 		}
+
+		began := time.Now()
 		r.revoke(t, "token")
+		if took := time.Since(began); took > 30*time.Second { // Even a replica that discards nothing recovers in a minute.
+			t.Errorf("the logout took %v, so the read-only connections have stayed in the pool", took)
+		}
 	})
 }
 
@@ -186,6 +191,9 @@ func TestSilentConnectionsAreReplaced(t *testing.T) {
 		front.Lead(d.Server.Addr)
 		r.revoke(t, "token")
 		open(t, d).wantRevoked(t, "token")
+
+		// The replica could get by on its extra connection, but the application needs the pool's places back.
+		fixtures.Eventually(t, "the replica holds at most its kept connection", func() bool { return db.Stats().InUse <= 1 })
 	})
 }
 

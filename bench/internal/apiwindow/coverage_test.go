@@ -164,9 +164,16 @@ func (s *rememberingSite) serve(t *testing.T) apiclient.Description {
 	mux.HandleFunc("POST /app/login", s.logIn)
 	mux.HandleFunc("POST /app/logout", s.logOut)
 	mux.HandleFunc("GET /app/me", s.check)
-	mux.HandleFunc("/", s.page)
+	site := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path { // A pattern would miss the paths that the mux cleans, such as those with two slashes.
+		case "/app/login", "/app/logout", "/app/me":
+			mux.ServeHTTP(w, r)
+		default:
+			s.page(w, r)
+		}
+	})
 
-	d := apitest.Serve(t, mux, mux)
+	d := apitest.Serve(t, site, site)
 	d.URLs = "http://replica1/app"
 	d.TokenFrom = "cookie:s"
 	d.Accept = "Hello"
