@@ -55,7 +55,9 @@ func (r *reader) reset(recovering bool) {
 	r.next = 1
 	r.taken.Store(0)
 	r.retired.last.Store(nil)
-	r.positions, r.origins, r.seen = map[uint64]durable.Position{}, map[uint64]*origin{}, map[uint64]uint64{}
+	r.positions = map[uint64]durable.Position{}
+	r.origins = map[uint64]*origin{}
+	r.seen = map[uint64]uint64{}
 	r.claim, r.claimAt = 0, 0
 	r.counters = counterLog{}
 }

@@ -86,7 +86,9 @@ func (s *Sim) jump() {
 	until := s.now + s.upTo(2*time.Second)
 	for _, n := range s.nodes {
 		if n.rightAt == 0 {
-			n.right, n.rightAt, n.skew = n.skew, until, n.skew+by
+			n.right = n.skew
+			n.rightAt = until
+			n.skew += by
 		}
 	}
 	s.note("all clocks jump by %v until %v", by, until)
